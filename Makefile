@@ -19,6 +19,8 @@ BASE ?=
 MINUTES ?= 10
 # The duration of soak-alerts. It outlasts the delay and range of every alert rule, except the one that waits for a day.
 SOAK ?= 40m
+# For test-beyond-memory and soak: the MiB of large values.
+DATA_MIB ?=
 # For bugs and mutants: the options of its command.
 OPTIONS ?=
 # For mutants: start with the lines that have changed since this commit.
@@ -50,7 +52,7 @@ export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' -gcflags=all=-dwarf=false $(
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-peers test-with test-releases test-shell test-programs test-found \
-	kvnode-image simulate-image release images bench soak soak-alerts sweep seeds hunt bugs planted scorecard mutants unreached fuzz cover clean
+	test-beyond-memory kvnode-image simulate-image release images bench soak soak-alerts sweep seeds hunt bugs planted scorecard mutants unreached fuzz cover clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -102,6 +104,9 @@ test-programs: ## run third-party programs in the simulator: WHAT=libraries, ser
 test-found: ## reproduce the bugs found in other projects (WHAT=NAME for one; power cuts need root)
 	./scripts/test-found $(WHAT)
 
+test-beyond-memory: kvnode-image ## store DATA_MIB=4096 in three containers of 256 MiB, through a restart and a replacement (needs Linux and Docker)
+	KV_IMAGE=$(or $(KV_IMAGE),kv-img) go test -tags docker -count=1 -vet=off -timeout 0 -v -run '^TestBeyondMemory$$' ./internal/test/docker -data $(or $(DATA_MIB),4096)
+
 # This is the last stage of the Dockerfile, on a binary from the local Go, so it needs no registry.
 kvnode-image: ## build the node's container image with the local Go, as KV_IMAGE=kv-img (needs Docker)
 	mkdir -p bin/kvnode-image/image/data bin/kvnode-image/image/doors
@@ -120,11 +125,11 @@ images: ## regenerate docs/images (needs Chromium and Graphviz)
 	dot -Tsvg -o docs/images/architecture.svg docs/images/architecture.dot
 	go test -count=1 -vet=off -v -run '^TestImages$$' ./internal/test/browser -shots "$(CURDIR)/docs/images"
 
-bench: ## print the benchmark table (15 minutes); WHAT=help lists the other benchmarks
+bench: ## print the benchmark table (25 minutes); WHAT=help lists the other benchmarks
 	@BENCH='$(BENCH)' BENCHTIME=$(BENCHTIME) BASE=$(BASE) ./scripts/bench $(WHAT)
 
 soak: ## run a real cluster under load and faults for MINUTES=10, after an upgrade from BASE if it is set (needs Linux)
-	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m) $(if $(BASE),-base $(BASE))
+	go run ./internal/tools/bench soak $(if $(MINUTES),-for $(MINUTES)m) $(if $(BASE),-base $(BASE)) $(if $(DATA_MIB),-data $(DATA_MIB))
 
 soak-alerts: ## run a healthy cluster under load for SOAK=40m, and check that no alert fires (needs Linux and promtool)
 	@[ "$$(go env GOOS)" = linux ] || { echo "soak-alerts: the test runs only on Linux" >&2; exit 1; }

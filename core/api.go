@@ -37,6 +37,9 @@ type Config struct {
 	// Volatile makes the machine emit no disk records, so nothing can be restored after a restart. Log positions still
 	// advance.
 	Volatile bool
+	// StoreBytes is the memory budget for keys and values. Above it, the machine ejects rarely used values, and reads them
+	// back with Output.Loads. Nothing is ejected if it is zero, or if the machine is Volatile.
+	StoreBytes int `json:",omitempty"`
 
 	HeartbeatInterval  time.Duration // 500 ms
 	SuspectAfter       time.Duration // a peer that is silent for this long counts as down; 2 s
@@ -102,6 +105,7 @@ const (
 	InputStop                              // begin a graceful shutdown; the shell exits when Machine.CanExit is true, or after a timeout
 	InputStartImports                      // end the effect of Config.HoldImports
 	InputVerify                            // compare the data with the other replicas now; see Machine.Verification
+	InputLoaded                            // the result of one of Output.Loads
 )
 
 // Input is one event for a Machine, such as a client request or a peer's message. The clock readings and the durable
@@ -126,9 +130,15 @@ type Input struct {
 	// UnsentReplyBytes is the sum of wire.Message.CopiedBytes over the messages of earlier steps that the shell still
 	// holds. It counts against Config.MaxReplyBytes.
 	UnsentReplyBytes int
+	// StoreBytes, if positive, lowers Config.StoreBytes for this step, for example while buffers need the memory.
+	StoreBytes int
+	// ValueBytes, if positive, replaces the budget by the size of the ejectable values that may stay resident. Only
+	// Machine.PrepareRedaction sets it.
+	ValueBytes int
 
 	Request Request       // for InputRequest; InputCancel reads its ID
 	Message *wire.Message // for InputMessage; the machine retains parts of the body, so the caller must not reuse it
+	Load    *Load         // for InputLoaded; the machine retains the values, so the caller must not reuse them
 }
 
 // MemoryPressure is the level of memory pressure.
@@ -231,6 +241,19 @@ type OutgoingMessage struct {
 // Step must be written atomically.
 type Record struct{ Key, Value []byte }
 
+// Load is a request to read durable records from disk. The machine sets their keys. The shell sets each Value to the
+// stored one, or leaves it nil if the record is missing or unreadable, and returns the Load with InputLoaded.
+//
+// The shell must return each Load exactly once, in any order, and only to the Machine that made it. It may read any
+// state of a record since the Step that made the Load.
+//
+// With the ID zero, the shell reports on its own that it has repaired its files. Records then has the keys of the
+// records that are now in the lost form, if any.
+type Load struct {
+	ID      uint64
+	Records []Record
+}
+
 // AcceptedWrite maps the dot (replica id and sequence number) of a new write to the request that caused it. It is used
 // for logging, and by history checkers to identify writes whose outcome the client never learned. The write of
 // a command is reported when the leader logs it, and may never be committed.
@@ -268,8 +291,9 @@ type Output struct {
 	Alarms    []string      // messages that require action by the operator
 	Queued    bool          // the request is a command that this node leads, and normally runs after one round trip
 	Lagging   bool          // this node has the problem ProblemLag, so clients should prefer others
-	Forget    bool          // discard the records of all earlier Steps: a new incarnation has begun
+	Forget    bool          // a new incarnation has begun: discard the records of all earlier Steps, but see SurvivesForget
 	Records   []Record      // to be persisted atomically, at Position; empty if Volatile
+	Loads     []Load        // reads to start now; the shell owns their Records, which stay valid after the next Step
 	Position  Position      // position after this Step; unchanged if no durable state changed
 	WakeAt    time.Duration // monotonic time of the next InputWake; never zero, and a time in the past means now
 
@@ -287,6 +311,7 @@ func (o *Output) reset() {
 	clear(o.Collected)
 	o.Sends, o.Replies, o.Accepted, o.Probes, o.Records = o.Sends[:0], o.Replies[:0], o.Accepted[:0], o.Probes[:0], o.Records[:0]
 	o.Collected = o.Collected[:0]
+	o.Loads = nil
 	o.Logs, o.Warnings, o.Alarms, o.Queued, o.Forget, o.text = nil, nil, nil, false, false, o.text[:0]
 }
 

@@ -6,12 +6,10 @@ import (
 	"math"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // BackupEntry is a key in a backup: its value or deletion, and the timestamp. It does not refer to the original
@@ -77,6 +75,8 @@ func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
 	}
 	r := codec.NewReader(record.Value)
 	switch kind := record.Key[0]; {
+	case record.IsLost():
+		return BackupEntry{}, false, lostValueError(ErrRecords, record)
 	case kind == recordVersion:
 		v := store.ReadVersion(&r)
 		if r.Err() == nil && shard.IsSystemKey(v.Key) {
@@ -99,8 +99,14 @@ func BackupEntryOf(record Record) (s BackupEntry, ok bool, err error) {
 // ImportRecord returns the disk record that makes a node import the backup key s. n numbers the keys of the backup,
 // starting at 1.
 func ImportRecord(n uint64, s *BackupEntry) Record {
-	return Record{Key: codec.AppendFixed64([]byte{recordImport}, n), Value: AppendBackupEntry(nil, s)}
+	return Record{Key: importRecordKey(n), Value: AppendBackupEntry(nil, s)}
 }
+
+func importRecordKey(n uint64) []byte { return codec.AppendFixed64([]byte{recordImport}, n) }
+
+// SurvivesForget reports whether the record with the given key is an unfinished import. A shell that serves Output.Loads
+// must keep these records on Output.Forget, because the machine may not have their values.
+func SurvivesForget(key []byte) bool { return len(key) > 1 && key[0] == recordImport }
 
 // EndOfImportRecords returns the records that must follow n records made by ImportRecord. Without them a node treats
 // the restore as incomplete, and does not start.
@@ -132,32 +138,6 @@ func endOfBackupRecords(n, schema uint64) []Record {
 		{Key: []byte{recordFormat}, Value: codec.AppendUint(nil, schema)},
 		{Key: []byte{recordImport}, Value: codec.AppendUint(nil, n)},
 	}
-}
-
-// RedactValues returns a copy of r in which each client value is replaced by hide(value).
-func (r Record) RedactValues(hide func(value []byte) []byte) Record {
-	if len(r.Key) == 0 || len(r.Value) == 0 {
-		return r
-	}
-	reader := codec.NewReader(r.Value)
-	switch kind := r.Key[0]; {
-	case kind == recordVersion:
-		if v := store.ReadVersion(&reader); reader.Close() == nil {
-			v = hidden.Mask(hide).Version(v)
-			r.Value = store.AppendVersion(nil, &v)
-		}
-	case isLogEntryRecord(r.Key):
-		if e := wire.ReadLogEntry(&reader); reader.Close() == nil {
-			e.Versions = hidden.Mask(hide).Versions(e.Versions)
-			r.Value = wire.AppendLogEntry(nil, e)
-		}
-	case kind == recordImport && len(r.Key) > 1:
-		if s := ReadBackupEntry(&reader); reader.Close() == nil {
-			s.Value = hidden.Mask(hide).Version(store.Version{Key: s.Key, Value: s.Value}).Value
-			r.Value = AppendBackupEntry(nil, &s)
-		}
-	}
-	return r
 }
 
 func backupEntryOfVersion(v *store.Version) BackupEntry {

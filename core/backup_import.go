@@ -2,10 +2,12 @@ package core
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -31,11 +33,11 @@ type backupImporter struct {
 	held             bool   // the configuration does not let this member import its part yet
 	needsAllReplicas bool   // the cluster serves no keys yet, so an import is done only once all replicas have it
 	restoreWait      string // the reason for rejecting requests for keys while the cluster is restored, or ""
-	pending          []pendingImport
-	failed           []pendingImport // to be retried
+	queue            importQueue
 	flow             importFlow
 	doneAt           Position      // position of the record that the last import is done
 	retryAt          time.Duration // when the failed imports are retried
+	pausedUntil      time.Duration // no import starts earlier, because an owner was out of space
 	failure          string        // the reason for the last failed import; "" once an import succeeds with none left to retry
 }
 
@@ -48,25 +50,28 @@ type pendingImport struct {
 
 // remainingCount returns the number of backup keys that no replica is known to have stored durably yet.
 func (i *backupImporter) remainingCount() uint64 {
-	return uint64(len(i.pending) + len(i.failed) + i.flow.inFlight.calls)
+	return uint64(len(i.queue.pending) + len(i.queue.failed) + i.flow.inFlight.calls)
 }
 
 // canStartImports reports whether a backup is being restored, and this node may start writing more of its keys into the
 // cluster now.
 func (i *backupImporter) canStartImports() bool {
-	return i.inProgress && i.stage == stageMember && !i.readOnly && !i.stopping && !i.held && (!i.config.HoldImports || len(i.pending) == 0)
+	isHeld := i.held || i.config.HoldImports && len(i.queue.pending) > 0
+	return i.inProgress && i.stage == stageMember && !i.readOnly && !i.stopping && !isHeld
 }
 
 // nextImportTime returns the time from which startImportBatch can start an import. ok is false if that depends on
 // another input.
 func (i *backupImporter) nextImportTime() (due time.Duration, ok bool) {
 	switch {
-	case !i.canStartImports() || !i.flow.hasRoom():
+	case !i.canStartImports() || !i.flow.hasRoom() || len(i.queue.loading) > 0:
 		return 0, false
-	case len(i.pending) > 0:
-		return i.mono, true
+	case i.config.hasStoreBudget() && i.memory != MemoryFree && i.flow.inFlight.calls > 0:
+		return 0, false // only imports shrink the queue, so one batch at a time may still run
+	case len(i.queue.pending) > 0:
+		return max(i.mono, i.pausedUntil), true
 	default:
-		return i.retryAt, len(i.failed) > 0
+		return i.retryAt, len(i.queue.failed) > 0
 	}
 }
 
@@ -75,20 +80,41 @@ func (i *backupImporter) beginBatch() bool {
 	if due, ok := i.nextImportTime(); !ok || due > i.mono || !i.pacer.startBatch() {
 		return false
 	}
-	if len(i.pending) == 0 {
-		i.pending, i.failed = i.failed, nil
-	}
+	i.queue.requeueFailed()
 	return true
 }
 
 // takeNext returns the next import of the batch, if there is one and the windows have room for it.
 func (i *backupImporter) takeNext() (next pendingImport, ok bool) {
-	if len(i.pending) == 0 || !i.flow.hasRoom() {
+	if !i.flow.hasRoom() {
 		return next, false
 	}
-	next, i.pending[0] = i.pending[0], pendingImport{}
-	i.pending = i.pending[1:]
-	return next, true
+	return i.queue.take()
+}
+
+// loadNextBatch reads the records of the next imports from disk, if they are cold. No other node has these records, so an
+// unreadable one is retried forever, and keeps the restore from ending.
+func (i *backupImporter) loadNextBatch(disk *loader.Loader) {
+	keys := i.queue.beginLoad(i.config.Limits.ImportBatch, i.config.CopyBytes)
+	if len(keys) == 0 {
+		return
+	}
+	disk.LoadRecords(keys, func(values [][]byte) {
+		if !i.queue.endLoad(values) {
+			i.retryLater("The disk of " + i.config.Address + " cannot read some of them")
+		}
+	})
+}
+
+// describeUnreadable describes the imports whose records are unreadable. It returns "" if there are none.
+func (i *backupImporter) describeUnreadable() string {
+	if len(i.queue.unreadable) == 0 {
+		return ""
+	}
+	first, _ := i.queue.entry(i.queue.unreadable[0])
+	return fmt.Sprintf("the restore cannot finish, because the disk of %s cannot read %s of the backup, starting with %q. "+
+		"Stop that node, run kvnode restore again in an empty directory, and start it there",
+		i.config.Address, formatCount(len(i.queue.unreadable), "key"), first.Key)
 }
 
 // areAllImportsDone reports whether no imports of a restore remain, even after a crash.
@@ -101,7 +127,9 @@ func (i *backupImporter) endRestoreIfComplete() {
 	if i.areAllImportsDone() && !i.awaited {
 		i.addRecord(recordImport, nil, nil)
 		i.log("restore complete: the cluster has all %d keys that this node restored, or newer versions of them", i.total)
-		i.inProgress, i.total, i.pending, i.failed = false, 0, nil, nil
+		i.inProgress = false
+		i.total = 0
+		i.queue = importQueue{}
 	}
 }
 
@@ -111,31 +139,43 @@ func (i *backupImporter) handleImportResult(c *call, r callResult) {
 	number := uint64(c.request &^ importIDFlag)
 	i.flow.finish(c.request, r.status)
 	done := r.status.Succeeded() || r.status == wire.StatusUnconfirmed && !i.needsAllReplicas
-	if done && !i.readOnly { // a read-only node cannot persist the completion
+	done = done && !i.readOnly // a read-only node cannot persist the completion
+	i.queue.finish(number, done)
+	if done {
 		i.doneAt = i.addRecord(recordImport, codec.AppendFixed64(nil, number), nil)
-		if len(i.failed) == 0 {
+		if len(i.queue.failed) == 0 {
 			i.failure = ""
 		}
 		return
 	}
-	i.failure = cmp.Or(r.reason, "A shard is unavailable or overloaded")
-	i.probe(ProbeImportFailed)
-	i.retryAt = i.mono + i.config.RetryInterval
-	i.failed = append(i.failed, pendingImport{number, BackupEntry{Key: c.key, Value: c.value, Deleted: c.op == wire.OpDelete, Time: c.importTime, TTL: c.ttl}})
+	i.retryLater(cmp.Or(r.reason, "A shard is unavailable or overloaded"))
+	if r.status == wire.StatusFull && i.config.hasStoreBudget() { // otherwise the node would read the whole backup in vain, over and over
+		i.pausedUntil = i.retryAt
+	}
 }
 
-// persistUnfinishedImports writes the backup keys that are not imported yet to disk again. It is needed when the node
-// discards its other data to rejoin as a new incarnation.
+func (i *backupImporter) retryLater(reason string) {
+	i.failure = reason
+	i.probe(ProbeImportFailed)
+	i.retryAt = i.mono + i.config.RetryInterval
+}
+
+// persistUnfinishedImports carries the restore over to a new incarnation. It writes the imports again only for a shell
+// that serves no loads, and so may discard them; see SurvivesForget.
 func (i *backupImporter) persistUnfinishedImports() {
 	if !i.inProgress {
 		return
 	}
-	for _, p := range slices.Concat(i.pending, i.failed) {
-		if p.TTL != 0 {
+	i.queue.cancelLoad()
+	for _, at := range slices.Concat(i.queue.pending, i.queue.failed) {
+		entry, _ := i.queue.entry(at)
+		if entry.TTL != 0 {
 			i.requireSchema(expiringSchema)
 		}
-		r := ImportRecord(p.number, &p.BackupEntry)
-		i.addRecord(recordImport, r.Key[1:], r.Value)
+		if !i.config.hasStoreBudget() && !i.queue.isCold(at) {
+			r := i.queue.record(at)
+			i.addRecord(recordImport, r.Key[1:], r.Value)
+		}
 	}
 	count := codec.AppendUint(nil, i.total)
 	if i.snapshot {
@@ -150,9 +190,10 @@ func (i *backupImporter) persistUnfinishedImports() {
 }
 
 // restore reads an import record. id is the rest of its key, which is empty for the record that counts the imports.
-func (i *backupImporter) restore(id, r *codec.Reader) {
+func (i *backupImporter) restore(record *Record, id, r *codec.Reader) {
 	if id.Remaining() > 0 {
-		i.pending = append(i.pending, pendingImport{number: id.Fixed64(), BackupEntry: ReadBackupEntry(r)})
+		readImport(r, record.IsCold())
+		i.queue.add(id.Fixed64(), i.queuedForm(record))
 		return
 	}
 	i.inProgress, i.total = true, r.Uint()
@@ -160,4 +201,16 @@ func (i *backupImporter) restore(id, r *codec.Reader) {
 	if i.snapshot && r.Remaining() > 0 {
 		i.part = view.ReadBackupPart(r)
 	}
+}
+
+// queuedForm returns the value of an import record as the queue keeps it.
+func (i *backupImporter) queuedForm(record *Record) []byte {
+	if !i.config.hasStoreBudget() {
+		return record.Value
+	}
+	i.scratch = record.AppendCold(i.scratch[:0])
+	if len(i.scratch) == 0 {
+		return record.Value
+	}
+	return i.scratch
 }

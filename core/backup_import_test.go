@@ -98,3 +98,22 @@ func (c *cluster) wantImported(r *rapid.T, want map[string]core.BackupEntry) {
 		r.Fatalf("%d keys are held, want %d", len(held), len(want))
 	}
 }
+
+// A record that a repair has lost keeps its place among the imports, and its redacted form matches the redacted value.
+func TestLostImport(t *testing.T) {
+	whole := core.ImportRecord(1, &core.BackupEntry{Key: "k", Value: fmt.Appendf(nil, `"%100s"`, "secret"), Time: 1})
+	lost := core.Record{Key: whole.Key, Value: whole.AppendCold(nil)}.AsLost()
+	m, err := core.New(core.Config{Address: "n1"}, append(core.EndOfImportRecords(1), lost), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	scanned, _, err := m.ScanRecords(nil, []byte{0xFF}).Next(1 << 20)
+	if err != nil || len(scanned) != 1 || string(scanned[0].Value) != string(lost.Value) {
+		t.Errorf("the scan returns %q and %v, want %q", scanned, err, lost)
+	}
+	hide := func(value []byte) []byte { return make([]byte, len(value)) }
+	redacted := lost.RedactValues(hide)
+	if !redacted.IsLost() || redacted.Matches(whole.Value) || !redacted.Matches(whole.RedactValues(hide).Value) {
+		t.Errorf("the redacted record is %q", redacted)
+	}
+}

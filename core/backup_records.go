@@ -13,7 +13,7 @@ import (
 // addRecords appends the idempotency records in v, the version of a system key, to the response to a query for
 // changes. It returns false if the response is full.
 func (l *keyLister) addRecords(a *watchResponseBuilder, v *store.Version) bool {
-	if a.count > 0 && len(a.part)+len(v.Key)+len(v.Value) > a.limit {
+	if !a.hasRoomFor(len(v.Key) + len(v.Value)) {
 		return false
 	}
 	ttl := func(brief bool) uint32 { return apply.TTLOf(l.recordWindow(brief)) }

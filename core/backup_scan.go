@@ -29,7 +29,7 @@ type BackupScanner struct {
 
 // Add scans the next record. Records must be added in the order of their keys, which puts the configuration before
 // the incarnation, log entries before the replica state, and all of these before the versions. The error comes from
-// Emit, or wraps ErrRecords.
+// Emit, or wraps ErrRecords if a record is malformed or lost.
 func (b *BackupScanner) Add(record Record) error {
 	r := codec.NewReader(record.Value)
 	switch {
@@ -77,6 +77,10 @@ func (b *BackupScanner) mergeLoggedWrites(applied causal.Coverage) {
 
 // addKey emits the key in a record, if it has one.
 func (b *BackupScanner) addKey(record Record) error {
+	lost := record.LostVersion()
+	if lost != nil && b.dropped.Has(shard.SlotOf(lost.Key)) {
+		return nil
+	}
 	entry, ok, err := BackupEntryOf(record)
 	if !ok || entry.IsIdempotencyRecord() || record.Key[0] == recordVersion && b.dropped.Has(shard.SlotOf(entry.Key)) {
 		return err

@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -26,7 +27,7 @@ type call struct {
 	slot       shard.Slot     // the key's slot
 	shard      shard.ID       // the key's shard, or the shard that the request names
 	step       *hidden.Step   // OpStep
-	watch      *wire.Listing  // the decoded value, in the state callWatching
+	watch      *wire.Listing  // the decoded value, once it has been in the state callWatching
 
 	// The following fields identify the client or member that sent the request.
 	request   RequestID          // id of a local request; zero for a forwarded call
@@ -61,6 +62,7 @@ type waitState struct {
 	missing     causal.Dot    // the write that it is parked for; zero if it waits for something else, such as a configuration
 	waitIndex   int           // index in the replicaWaitList of missing.Replica, or -1
 	listIndex   int           // index in its callList
+	load        *loader.Wait  // the values that it waits for or has pinned, or nil
 }
 
 // notWaiting returns the waitState of a new call.
@@ -105,7 +107,11 @@ const (
 	callAwaitingReplicas                  // written, and waiting for its write concern
 	callWatching                          // waiting for a watch event
 	callAwaitingVotes                     // a command that is waiting for its shard's log
+	callLoading                           // a plain call that is waiting for cold values
 )
+
+// precedesRun reports whether a call in this state has had no effect, and waits until this node can run it.
+func (s callState) precedesRun() bool { return s == callParked || s == callLoading }
 
 // forwardAttempt identifies one message in which a call was forwarded to another member.
 type forwardAttempt struct {

@@ -60,6 +60,11 @@ type node struct {
 	paused  bool // neither wakes nor receives
 	full    bool // its disk is full
 
+	loads      []core.Load     // not served yet
+	holdsLoads bool            // settle does not serve them
+	loaded     [][]string      // the keys of each load so far
+	unreadable map[string]bool // keys whose records the disk does not deliver
+
 	stoodStill time.Duration // how long its monotonic clock has not run, as in a suspended virtual machine
 
 	syncTime time.Duration // how long each sync of a slow disk takes; otherwise zero
@@ -171,6 +176,7 @@ func (c *cluster) boot(name string, log [][]core.Record, durable core.Position) 
 	}
 	n.machine, n.log, n.durable = machine, log, durable
 	n.sends, n.answers, n.syncing = nil, nil, 0
+	n.loads = nil
 	if c.incarnations[machine.Incarnation()] == "" {
 		c.incarnations[machine.Incarnation()] = fmt.Sprintf("%s#%d", name, n.boots)
 	}
@@ -246,7 +252,9 @@ func (c *cluster) step(name string, input core.Input) {
 	}
 	if out.Forget {
 		for i := range n.log {
-			n.log[i] = nil
+			n.log[i] = slices.DeleteFunc(slices.Clone(n.log[i]), func(r core.Record) bool {
+				return n.config.StoreBytes == 0 || !core.SurvivesForget(r.Key)
+			})
 		}
 		c.incarnations[n.machine.Incarnation()] = name + "'"
 	}
@@ -255,6 +263,14 @@ func (c *cluster) step(name string, input core.Input) {
 	}
 	if core.Position(len(n.log)) != out.Position {
 		c.t.Fatalf("%s is at position %d after %d units", name, out.Position, len(n.log))
+	}
+	for _, load := range out.Loads {
+		var keys []string
+		for _, r := range load.Records {
+			keys = append(keys, string(r.Key[1:]))
+		}
+		n.loads = append(n.loads, load)
+		n.loaded = append(n.loaded, keys)
 	}
 	for _, s := range out.Sends {
 		n.sends.Add(s.After, s)
@@ -328,8 +344,52 @@ func (c *cluster) deliver(e envelope) {
 	c.step(e.to, core.Input{Kind: core.InputMessage, Message: m})
 }
 
-// settle delivers messages in the order sent, until only those on held links or to paused nodes remain.
+// settle delivers messages and serves loads, until only held ones remain.
 func (c *cluster) settle() {
+	c.deliverAll()
+	for rounds := 0; c.serveLoads(); rounds++ {
+		if rounds > 20_000 {
+			c.t.Fatal("endless loop of loads")
+		}
+		c.deliverAll()
+	}
+}
+
+// serveLoads serves the oldest load of each node from its durable records, and reports whether there were any.
+func (c *cluster) serveLoads() (served bool) {
+	for _, name := range c.names {
+		n := c.nodes[name]
+		if n == nil || len(n.loads) == 0 || n.holdsLoads || n.paused || n.machine == nil {
+			continue
+		}
+		load := n.loads[0]
+		n.loads = n.loads[1:]
+		for i := range load.Records {
+			load.Records[i].Value = n.read(load.Records[i].Key)
+		}
+		c.step(name, core.Input{Kind: core.InputLoaded, Load: &load})
+		served = true
+	}
+	return served
+}
+
+// read returns the value of a durable record, or nil.
+func (n *node) read(key []byte) []byte {
+	if n.unreadable[string(key[1:])] {
+		return nil
+	}
+	for _, unit := range slices.Backward(n.log[:n.durable]) {
+		for _, r := range slices.Backward(unit) {
+			if string(r.Key) == string(key) {
+				return slices.Clone(r.Value)
+			}
+		}
+	}
+	return nil
+}
+
+// deliverAll delivers messages in the order sent, until only those on held links or to paused nodes remain.
+func (c *cluster) deliverAll() {
 	delivered := 0
 	for i := 0; i < len(c.inflight); {
 		e := c.inflight[i]

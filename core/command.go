@@ -37,6 +37,9 @@ func (q *commandQueue) begin(batch shardlog.Batch, c *call) *evaluation {
 func (q *commandQueue) run(c *call, e *evaluation) *apply.Result {
 	r := q.evaluator.run(c, e)
 	c.after = max(c.after, q.evaluator.positionOf(r))
+	if r.Verdict != apply.Cold {
+		q.waiting.releaseValues(c)
+	}
 	return r
 }
 
@@ -83,6 +86,8 @@ func (q *commandQueue) actOn(batch shardlog.Batch, c *call, r *apply.Result) {
 		q.awaitCommit(batch, c, r)
 	case apply.Locked:
 		q.awaitLock(c, r.Blocker)
+	case apply.Cold:
+		q.awaitValues(c, r.Used)
 	case apply.Missing:
 		q.transfers.repairForRequest(r.Missing, r.MissingSlot)
 		c.lagging = true

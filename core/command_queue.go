@@ -43,6 +43,7 @@ type commandQueue struct {
 	holds     readHolds
 	window    lockWindow
 	awaited   awaitedKeys
+	reserved  reservedKeys
 	unblocked bool // a waiting command may be able to run
 	deferred  bool // a command that needs no barrier is waiting until a batch is no longer early
 	ready     shardlog.Ready
@@ -68,6 +69,7 @@ type commandState struct {
 	wasQueued   bool          // a call is queued at most once
 
 	clocksWantedAt time.Duration // when it first needed new readings of the clocks, or zero
+	loadedAt       time.Duration // when its last wait for values ended
 }
 
 // isLeading reports whether this node evaluates the commands of its shard.
@@ -191,6 +193,7 @@ func (q *commandQueue) evaluateWaiting() {
 func (q *commandQueue) fill(batch shardlog.Batch) {
 	q.unblocked, q.deferred = false, false
 	clear(q.awaited)
+	clear(q.reserved)
 	isEarly := batch.IsEarly()
 	q.window.expire(q.mono - q.config.HeartbeatInterval)
 	isFull := false
@@ -202,7 +205,11 @@ func (q *commandQueue) fill(batch shardlog.Batch) {
 			q.deferred = true
 			continue
 		}
-		if isFull || q.exceedsWindow(c) {
+		if c.load.IsLoading() {
+			q.reserved.add(c)
+			continue
+		}
+		if isFull || q.exceedsWindow(c) || q.reserved.blocks(c) {
 			q.postpone(c)
 			continue
 		}
@@ -245,6 +252,8 @@ func (q *commandQueue) giveUp(c *call) {
 	case c.made():
 		q.probe(ProbeConditionUnknown)
 		q.responder.respond(c, callResult{status: wire.StatusUnknown})
+	case c.load.IsLoading():
+		q.responder.rejectForSlowLoad(c)
 	case c.locked:
 		q.responder.respond(c, c.rejection(wire.StatusBusy, apply.KeyLocked))
 	case c.lagging && q.configuration.Enables(release.CoordinatorWaits): // an earlier coordinator would not retry
@@ -276,6 +285,7 @@ func (q *commandQueue) submitCommand(c *call) {
 		q.unblock()
 	}
 	if c.state == callAwaitingVotes {
+		q.releaseIdleValues(c)
 		return
 	}
 	q.out.Queued = q.isLeading()

@@ -15,7 +15,7 @@ type requestNumberAllocator struct {
 	reservedAt     Position // position of that reservation
 	prevReserved   uint64   // end of the previous reservation
 	prevReservedAt Position // its position; these numbers need not wait for the newer reservation
-	unreserved     uint64   // count of reads forwarded without a reservation, while read-only
+	unreserved     uint64   // count of reads forwarded without a reservation
 	seen           uint64   // highest number that a peer has seen from this incarnation
 }
 
@@ -60,8 +60,16 @@ func (n *requestNumberAllocator) allocateForForward(op Op) (counter uint64, afte
 	if !n.readOnly || op.Writes() {
 		return n.allocate()
 	}
+	return n.allocateUnreserved(), 0
+}
+
+// unreservedFlag is set in the numbers from allocateUnreserved.
+const unreservedFlag = 1 << 63
+
+// allocateUnreserved returns a number for a read that must not wait for the disk; see allocateForForward.
+func (n *requestNumberAllocator) allocateUnreserved() uint64 {
 	n.unreserved++
-	return 1<<63 | (n.boot + n.unreserved), 0
+	return unreservedFlag | (n.boot + n.unreserved)
 }
 
 // checkNoReuseAfterRestart returns an error if a restart could reuse a request number.

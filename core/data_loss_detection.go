@@ -104,7 +104,7 @@ func (ld *lossDetector) abandonIdentity(cause string) {
 
 func (ld *lossDetector) rejectParkedCalls() {
 	for _, c := range ld.waiting.all() {
-		if c.state == callParked && c.isWaiting() {
+		if c.state.precedesRun() && c.isWaiting() {
 			ld.responder.respond(c, callResult{status: wire.StatusRefused, reason: ld.refusal})
 		}
 	}

@@ -58,6 +58,9 @@
 //	coverage_probes.go      the rare events that the simulator and the metrics count
 //	rare_branches.go        the hook with which the simulator forces rare actions
 //	journal.go              collecting the disk records of a step
+//	record_cold.go          the forms of a record whose value stays on disk, or is lost
+//	record_redact.go          removing values from the records and inputs of a recording
+//	record_lost.go          reading lost records without a machine
 //	record_scan.go          recreating disk records, to repair a damaged disk
 //	record_format.go        the kinds and format numbers of disk records
 //	stored_state.go         reading the records of a stopped node
@@ -84,6 +87,7 @@
 //	waiting_calls.go         the indexes of waiting calls
 //	request_routing.go       deciding where a call runs
 //	dependency_wait.go       waiting for causal dependencies, and resuming when they arrive
+//	value_wait.go            the calls that wait for cold values
 //	resume_queue.go          resuming many waiting calls over several steps
 //	request_timeouts.go      retries and timeouts
 //	evaluator.go             passing a call to package apply
@@ -124,6 +128,7 @@
 //	write_coordinator.go        admitting a wire.Write
 //	task_driver.go              routing the requests of writes, transactions and recoveries
 //	idempotency_budget.go       the memory that idempotency records may take
+//	command_loads.go            the commands that wait for cold values
 //	lock_wait.go                the commands that wait for a locked key
 //	lock_window.go              the limit on the locks of a shard
 //	intents.go                  finding the intents and decisions that a call depends on
@@ -147,13 +152,16 @@
 //	background_pacer.go       the pace of that work, of expiry, and of dropping tombstones
 //	durability_report.go      the reports that advance the watermark and confirm writes
 //	backup_entry.go           the keys of a backup, and their disk records
-//	backup_import.go          the imports that remain
+//	backup_import.go          when imports start, and their results
+//	backup_import_queue.go    the imports that remain
 //	backup_import_flow.go     how many imports are in flight
 //	backup_parts.go           waiting for the other parts of a backup
 //	backup_records.go         the idempotency records of a snapshot
 //	backup_scan.go            turning a node's disk records into a backup
 //	data_loss_detection.go    detecting that the disk has lost durable writes
+//	peer_loads.go             the pulls and comparisons that wait for cold values
 //	verification.go           comparing the data with other replicas, and repairing it
+//	cold_values.go            ejecting values, and loading them from the disk or a sibling
 //
 // Other members:
 //
@@ -193,6 +201,6 @@
 // Several packages work without the machine: view (membership and slot ownership), consensus (the configuration log),
 // internal/apply (what a request does to the keys), internal/shardlog (the shard logs), internal/coordinator (retries
 // and transactions), internal/transfer (state transfer), internal/antientropy (comparing replicas), internal/health
-// (links and disks), store (the local store) and forming (bootstrap). The scripts in testdata show the protocol by
-// example. script_test.go runs them, and testdata/README.md lists their commands.
+// (links and disks), internal/loader (cold values), store (the local store) and forming (bootstrap). The scripts in
+// testdata show the protocol by example. script_test.go runs them, and testdata/README.md lists their commands.
 package core

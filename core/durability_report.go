@@ -132,6 +132,9 @@ func (c *tombstoneCollector) resultForLowMemory() callResult {
 		return c.resultForLowDisk(c.self)
 	}
 	reason := c.describeOutOfSpace(c.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
+	if c.config.StoreBytes > 0 {
+		reason += ". Keys, sets, counters, top-level arrays and small values must fit in memory"
+	}
 	if address, why := c.findDelayingMember(); address != "" {
 		reason = fmt.Sprintf("While %s %s, %s cannot remove %s. %s",
 			address, why, c.config.Address, formatCount(int(c.store.Tombstones()), "tombstone"), reason)

@@ -83,6 +83,9 @@ func (ev *evaluator) run(c *call, e *evaluation) *apply.Result {
 		c.context.Reached = expired.Reached
 		ev.expiry.reveal(expired.At, &c.context)
 	}
+	for i := range e.result.Used {
+		ev.markUsed(e.result.Used[i].Key)
+	}
 	return &e.result
 }
 

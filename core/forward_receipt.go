@@ -70,7 +70,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		return
 	}
 	switch {
-	case reply.Status == wire.StatusWaiting && c.state == callParked: // the call is also parked here, with its own deadline
+	case reply.Status == wire.StatusWaiting && c.state.precedesRun(): // the call also waits here, with its own deadline
 	case reply.Status == wire.StatusWaiting:
 		c.deadline = min(rt.mono+rt.config.DependencyWait+rt.config.ForwardTimeout, c.maxDeadline)
 		if !c.isWritingCommand() || !rt.configuration.Enables(release.ForwardRetries) { // a command is still resent, in case its reply is lost
@@ -81,7 +81,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		if rt.stopping && c.blocksShutdown() {
 			rt.responder.rejectDuringShutdown(c)
 		}
-	case c.state == callParked && !reply.Status.Succeeded(), c.op == wire.OpGet && reply.Status == wire.StatusUncovered:
+	case c.state.precedesRun() && !reply.Status.Succeeded(), c.op == wire.OpGet && reply.Status == wire.StatusUncovered:
 		rt.probe(ProbeProxyUncovered)
 		rt.waiting.dropForward(c, reply.Counter)
 	case reply.Status == wire.StatusMoved:

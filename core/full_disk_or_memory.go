@@ -31,7 +31,7 @@ func (rs *replicaState) carriesValues(body wire.Body) bool {
 		// would dropping the renewal of a lease or a removal from a set.
 		return body.Entry != nil && slices.ContainsFunc(body.Entry.Versions, func(v store.Version) bool {
 			old, _ := rs.store.Lookup(v.Key)
-			return !v.Deleted && !shard.IsSystemKey(v.Key) && (old == nil || len(v.Value) > len(old.Value))
+			return !v.Deleted && !shard.IsSystemKey(v.Key) && (old == nil || len(v.Value) > old.ValueSize())
 		})
 	}
 	return slices.ContainsFunc(versions, func(v store.Version) bool { return !v.Deleted })

@@ -109,6 +109,14 @@ func (rs *replicaState) timeWrites() {
 	rs.monitor.Wrote(rs.mono, uint64(rs.latestPosition()), uint64(rs.durable))
 }
 
+// timeReads lets the monitor time the loads, at the end of a step.
+func (rs *replicaState) timeReads() {
+	if rs.monitor != nil && rs.values.IsActive() {
+		started, ended := rs.values.ReadProgress()
+		rs.monitor.TimeReads(rs.mono, started, ended)
+	}
+}
+
 // reportIn returns the report in a member's heartbeat. A member that has missed the upgrade to release 0.6.0 reports
 // nothing, so one that keeps ignoring this node's configuration is presumed not to hear it.
 func (pl *placement) reportIn(from int, heartbeat *wire.Heartbeat) *wire.Health {

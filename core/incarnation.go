@@ -24,7 +24,7 @@ func (cs *clusterSeeker) persistMemberAddresses() {
 func (cs *clusterSeeker) validateRestoredState() error {
 	own := view.InitialMember{Address: cs.config.Address, Life: cs.identity.Life, Key: cs.identity.Key}
 	switch {
-	case len(cs.imports.pending) > 0 && !cs.imports.inProgress:
+	case len(cs.imports.queue.pending) > 0 && !cs.imports.inProgress:
 		return fmt.Errorf("%w: the restore that wrote them was interrupted; restore again into an empty directory", ErrRecords)
 	case cs.incarnationUnsaved:
 	case cs.identity.Life == 0:

@@ -96,7 +96,14 @@ func (m *Machine) checkRestoredVersions(restarted *Machine) (err error) {
 			err = fmt.Errorf("restart loses the key %q", v.Key)
 			return false
 		}
-		if here, there = store.AppendVersion(here[:0], v), store.AppendVersion(there[:0], again); !bytes.Equal(here, there) {
+		if v.IsCold() || again.IsCold() {
+			here = appendColdVersion(here[:0], *v)
+			there = appendColdVersion(there[:0], *again)
+		} else {
+			here = store.AppendVersion(here[:0], v)
+			there = store.AppendVersion(there[:0], again)
+		}
+		if !bytes.Equal(here, there) {
 			err = fmt.Errorf("restart changes the version of %q from %s to %s", v.Key, v.Dot, again.Dot)
 		}
 		return err == nil
@@ -186,6 +193,7 @@ func (rs *replicaState) checkPlacement() error {
 }
 
 // AppendState appends a canonical encoding of the externally visible state, for digests and for comparing machines.
+// It includes which values are cold.
 func (m *Machine) AppendState(buf []byte) []byte {
 	buf = codec.AppendFixed64(buf, uint64(m.identity.Life))
 	if m.configuration != nil {
@@ -196,7 +204,7 @@ func (m *Machine) AppendState(buf []byte) []byte {
 	buf = causal.AppendCoverage(buf, m.store.Applied())
 	versions := slices.SortedFunc(m.store.Versions, func(a, b *store.Version) int { return strings.Compare(a.Key, b.Key) })
 	for _, v := range versions {
-		buf = store.AppendVersion(buf, v)
+		buf = appendVersionOrColdForm(buf, v)
 	}
 	return buf
 }

@@ -161,7 +161,7 @@ func (m *Machine) restartAsNewIncarnation(c *view.Configuration) {
 	m.generateIncarnation()
 	m.probe(ProbeStartedOver)
 	m.out.Forget = true
-	m.out.Records = m.out.Records[:0]
+	m.out.Records = slices.DeleteFunc(m.out.Records, func(r Record) bool { return !SurvivesForget(r.Key) })
 	m.seeker.persistIncarnation()
 	m.seeker.persistMemberAddresses()
 	m.imports.persistUnfinishedImports()

@@ -58,6 +58,9 @@ type Limits struct {
 	DeletionsKept time.Duration // how long a dropped tombstone is remembered for watchers; 10 min
 	DeletionBytes int           // memory for these; 4 MiB
 
+	MinColdBytes int // size of the smallest value that is ejected; 64
+	Ejected      int // values examined for ejection in one step, where each KiB counts as another; 2,048
+
 	Expired    int // keys expired in one step; 256
 	Tombstones int // tombstones examined in one step, which always finishes its slot; 1,024
 	Dropped    int // disk records of dropped slots that are deleted in one step; 1,024
@@ -73,6 +76,9 @@ type Limits struct {
 	Pulls       int // parts in flight in one state transfer; 64
 
 	VerifyPeriod time.Duration // time between two routine comparisons with a sibling; 10 min
+
+	LoadBytes int // values that are pinned, or being read, for each class of work; one request may exceed it; 2 MiB
+	LoadBatch int // cold values in one Load; 64
 
 	ImportBatch  int // imports started in one step; 256
 	ImportWindow int // imports in flight, if the round trip is long enough; 16,384
@@ -117,6 +123,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.Lapses, ofStore.Lapses)
 	setDefault(&l.DeletionsKept, 10*time.Minute)
 	setDefault(&l.DeletionBytes, 4<<20)
+	setDefault(&l.MinColdBytes, ofStore.MinColdBytes)
+	setDefault(&l.Ejected, ofStore.Ejected)
 	setDefault(&l.Expired, 256)
 	setDefault(&l.Tombstones, 1024)
 	setDefault(&l.Dropped, 1024)
@@ -129,6 +137,8 @@ func (l Limits) WithDefaults() Limits {
 	setDefault(&l.WindowBytes, 8<<20)
 	setDefault(&l.Pulls, 64)
 	setDefault(&l.VerifyPeriod, 10*time.Minute)
+	setDefault(&l.LoadBytes, 2<<20)
+	setDefault(&l.LoadBatch, 64)
 	setDefault(&l.ImportBatch, 256)
 	setDefault(&l.ImportWindow, 1<<14)
 	setDefault(&l.FullMesh, 16)
@@ -142,7 +152,14 @@ func (l Limits) WithDefaults() Limits {
 }
 
 func (l *Limits) storeLimits() store.Limits {
-	return store.Limits{Growth: l.Growth, Sorted: l.Sorted, Listed: l.Listed, Lapses: l.Lapses}
+	return store.Limits{
+		Growth:       l.Growth,
+		Sorted:       l.Sorted,
+		Listed:       l.Listed,
+		Lapses:       l.Lapses,
+		MinColdBytes: l.MinColdBytes,
+		Ejected:      l.Ejected,
+	}
 }
 
 func (l *Limits) configLogLimits() consensus.Limits {

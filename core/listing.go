@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -46,6 +47,31 @@ func (l *keyLister) scaleForDistance(c *call) int {
 	return 1
 }
 
+// partValues reads the values for one part. A part that has met a cold value is built to its end, so that one load brings
+// all of them, and is then discarded.
+type partValues struct {
+	node      *replicaState
+	class     loader.Class
+	coldBytes int // size of the values that are missing from the part
+}
+
+func (l *keyLister) partValuesFor(q *wire.Listing) partValues {
+	if len(q.Keys) > 0 {
+		return partValues{node: l.replicaState, class: loader.Point}
+	}
+	return partValues{node: l.replicaState, class: loader.Scan}
+}
+
+// read returns the value of v, or nil if it is cold.
+func (p *partValues) read(v *store.Version) []byte {
+	p.node.values.Need(v)
+	p.coldBytes += int(v.Cold.Size)
+	if p.class == loader.Point {
+		p.node.markUsed(v.Key)
+	}
+	return v.Value
+}
+
 // respondWithKeys responds with one part of the keys in this node's shard.
 func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	// A missing key may be a dropped tombstone. The watermark stands in for its dependencies, which the page's earlier
@@ -64,14 +90,20 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	}
 	now := l.expiry.nowFor(&c.context)
 	var absent store.Absence
+	values := l.partValuesFor(q)
 	skipped := skippedKeys{listing: rangeOf(q)}
 	up, last := l.forEachSelectedKey(q, min(scale, l.config.Limits.PartScale), now, &absent, func(v *store.Version, position uint64) bool {
-		var value []byte
-		if q.Values && skipped.listing.ChildOf(v.Key) == "" {
-			value = v.Value
+		showsValue := q.Values && skipped.listing.ChildOf(v.Key) == ""
+		size := len(part) + values.coldBytes + len(v.Key)
+		if showsValue {
+			size += v.ValueSize()
 		}
-		if count > 0 && (count >= q.Limit || len(part)+len(v.Key)+len(value) > scale*l.config.ChunkBytes) {
+		if count > 0 && (count >= q.Limit || size > scale*l.config.ChunkBytes) {
 			return false
+		}
+		var value []byte
+		if showsValue {
+			value = values.read(v)
 		}
 		var revision hlc.Time
 		if q.Values && l.configuration.Enables(release.Revisions) {
@@ -88,6 +120,9 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	observed.Merge(absent.Context)
 	after = max(after, Position(absent.Position))
 	part, pending := l.appendPending(part, q, up, last, skipped, &observed)
+	if l.responder.awaitsValues(c, values.class) {
+		return
+	}
 	if pending {
 		after = l.latestPosition()
 	}

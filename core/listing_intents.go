@@ -29,6 +29,11 @@ func (l *keyLister) appendPending(
 			current, _ := l.store.Lookup(key)
 			if current != nil {
 				current.Context.MergeInto(met)
+				if q.Values {
+					l.values.Need(current)
+				}
+				// A cold value is sent as an empty one, which merges alike. If the query shows values, the part is discarded.
+				current.Cold = store.ColdValue{}
 			}
 			p := hidden.Pending{Intent: *v, Current: current}
 			part = wire.AppendIntent(part, p.Encode())

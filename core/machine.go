@@ -36,6 +36,7 @@ type Machine struct {
 	disk            diskHangDetector
 	restoreEstimate restoreEstimator
 	probation       probation
+	cold            coldValues
 	waiting         waitingCalls
 	tasks           taskRunner
 	driver          taskDriver
@@ -153,6 +154,8 @@ func (m *Machine) stepComponents(input *Input) {
 	m.expirer.expireKeyBatch()
 	switch input.Kind {
 	case InputWake:
+	case InputLoaded:
+		m.cold.receiveLoad(input.Load)
 	case InputRequest:
 		m.handleClientRequest(&input.Request)
 	case InputCancel:
@@ -185,6 +188,10 @@ func (m *Machine) stepComponents(input *Input) {
 	if len(m.out.Sends) > 0 {
 		m.expiry.addTimes()
 	}
+	if m.config.hasStoreBudget() {
+		m.cold.eject(input, m.transfers.receiver.StagedBytes())
+	}
+	m.timeReads()
 	m.timeWrites()
 }
 
@@ -250,6 +257,7 @@ func (m *Machine) runInternalTasks() {
 		m.lister.pollWatchesIfChanged()
 		more = m.router.releaseHeld() || more
 		more = m.tasks.runDueCallbacks() || more
+		more = m.values.Advance() || more
 	}
 }
 
@@ -289,6 +297,7 @@ func (m *Machine) resumeIfPaused(wall int64) {
 	paused, wasAway := m.catchUp.detectPause(wall)
 	if paused {
 		m.disk.restartTimeout() // the disk may have caught up during the pause
+		m.values.RestartTimeouts()
 		m.clocks.noteResumed()
 	}
 	if wasAway { // contact the other members at once

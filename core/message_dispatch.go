@@ -95,11 +95,17 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 	case *wire.State:
 		m.installRange(m.transfers.receivePart(from, message.Epoch, body))
 	case *wire.Forward:
-		m.router.receiveForward(from, message.Epoch, body)
+		if isFetch(body) {
+			m.cold.respondToFetch(message.From, body, nil)
+		} else {
+			m.router.receiveForward(from, message.Epoch, body)
+		}
 	case *wire.DurabilityReport:
 		m.receiveDurabilityReport(from, message.Epoch, body)
 	case *wire.Reply:
-		m.router.receiveReply(from, message.Epoch, body)
+		if !m.cold.receiveFetched(body) {
+			m.router.receiveReply(from, message.Epoch, body)
+		}
 	case *wire.Notice:
 		if m.clocks.isBoundAhead() {
 			m.commands.unblock() // they may be waiting for this reading

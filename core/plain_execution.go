@@ -6,6 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -32,9 +33,16 @@ func (px *plainExecutor) read(c *call) {
 		return
 	}
 	current, after := px.expirer.lookupWithExpiry(c)
-	if current == nil || current.Deleted {
+	switch {
+	case current == nil || current.Deleted:
 		px.confirmer.respondWhenConfirmed(c, px.collector.resultForLookup(wire.StatusNotFound, current, after))
-	} else {
+	case current.IsCold():
+		px.values.Need(current)
+		px.responder.awaitsValues(c, loader.Point)
+	default:
+		if current.CanEject(px.config.Limits.MinColdBytes) {
+			px.markUsed(c.key)
+		}
 		px.confirmer.respondWhenConfirmed(c, resultForVersion(wire.StatusFound, current, after))
 	}
 }
@@ -51,7 +59,8 @@ func (px *plainExecutor) readDecision(c *call) {
 	px.responder.respond(c, resultForVersion(wire.StatusFound, v, after))
 }
 
-// write executes a write, and responds. It does neither, and returns false, if the write needs a quorum.
+// write executes a write, and responds, or makes it wait for a cold value. It does nothing, and returns false, if the
+// write needs a quorum.
 func (px *plainExecutor) write(c *call) (done bool) {
 	if c.step != nil && c.step.Kind == hidden.Decide && px.responder.answersDecided(c) {
 		return true
@@ -64,6 +73,11 @@ func (px *plainExecutor) write(c *call) (done bool) {
 		}
 		e.request.StaysPlain = true
 		r = px.evaluator.run(c, e)
+	}
+	if r.Verdict == apply.Cold {
+		px.needValues(r.Used)
+		px.responder.awaitsValues(c, loader.Point)
+		return true
 	}
 	if r.Verdict != apply.Done {
 		px.responder.respond(c, px.evaluator.rejection(c, r))

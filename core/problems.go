@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -28,13 +29,14 @@ const (
 	ProblemOneWayLink       ProblemKind = "one-way-link"      // the direct link to a member works in one direction only
 	ProblemBrokenLink       ProblemKind = "broken-link"       // it works in neither, but other members relay the messages
 	ProblemLossyLink        ProblemKind = "lossy-link"        // it loses or delays heartbeats
-	ProblemSlowDisk         ProblemKind = "slow-disk"         // the syncs of this node or of a neighbor are slow
+	ProblemSlowDisk         ProblemKind = "slow-disk"         // the syncs or reads of this node or of a neighbor are slow
 	ProblemNoQuorum         ProblemKind = "no-quorum"         // this node cannot reach a quorum of its shard
 	ProblemFailingCommands  ProblemKind = "failing-commands"  // all recent commands for a shard have failed at this node
 	ProblemLag              ProblemKind = "lag"               // this node has long been missing writes that another replica has
 	ProblemReplicasDiffered ProblemKind = "replicas-differed" // this node has repaired keys that differed from another replica
+	ProblemUnreadableKeys   ProblemKind = "unreadable-keys"   // neither this node's disk nor another replica has some cold values
 
-	ProblemRestoreIncomplete  ProblemKind = "restore-incomplete"  // parts of a backup are missing, or two backups conflict
+	ProblemRestoreIncomplete  ProblemKind = "restore-incomplete"  // parts of a backup are missing or unreadable, or two backups conflict
 	ProblemReplacementBlocked ProblemKind = "replacement-blocked" // a member that has been down for Config.ReplaceAfter cannot be evicted
 	ProblemMissingReplica     ProblemKind = "missing-replica"     // a shard has a vacancy, or fewer members than the replica count
 	ProblemRemovalBlocked     ProblemKind = "removal-blocked"     // the removal of a member was accepted, but cannot finish
@@ -50,7 +52,9 @@ type problemTracker struct {
 	lag      *lagTracker
 	replacer *memberReplacer
 	verifier *replicaVerifier
+	imports  *backupImporter
 	logs     *shardlog.Logs
+	values   *loader.Loader
 
 	open    []openProblem
 	spare   []openProblem // reused by look
@@ -108,8 +112,10 @@ func (t *problemTracker) look() {
 	t.findProblemsOfMembers()
 	t.findProblemsOfShards()
 	t.findIncompleteRestores()
+	t.findUnreadableImports()
 	t.findProblemsOfReplacements()
 	t.findRepairs()
+	t.findUnreadableKeys()
 	if t.lag.lasting {
 		t.add(problemSubject{what: "the lag of ", member: t.config.Address}, ProblemLag, 0, t.lag.describe())
 	}
@@ -145,7 +151,11 @@ func (t *problemTracker) findProblemsOfMembers() {
 		if t.monitor.HasSlowDisk(member) {
 			address, latency := t.addressOf(member), t.monitor.Report(member).SyncLatency
 			t.add(problemSubject{what: "the disk of ", member: address}, ProblemSlowDisk, t.config.HeartbeatInterval, func() string {
-				return fmt.Sprintf("the disk of %s is slow: its syncs take %v or more", address, latency)
+				operations := "syncs"
+				if t.values.IsActive() {
+					operations = "syncs or reads"
+				}
+				return fmt.Sprintf("the disk of %s is slow: its %s take %v or more", address, operations, latency)
 			})
 		}
 		if in, out := t.monitor.Link(member); max(in, out) != wire.LinkGood && t.monitor.IsInContact(member) {
@@ -223,6 +233,13 @@ func (t *problemTracker) findIncompleteRestores() {
 	})
 }
 
+func (t *problemTracker) findUnreadableImports() {
+	text := t.imports.describeUnreadable()
+	if text != "" {
+		t.add(problemSubject{what: "the backup at ", member: t.config.Address}, ProblemRestoreIncomplete, 0, func() string { return text })
+	}
+}
+
 const (
 	restoreIntoNewCluster = "the cluster serves no keys, because its restore is incomplete: %s. For one node at a time that has a wrong part " +
 		"or none: stop it, empty its data directory, run kvnode restore there with a missing part, and start it again. " +
@@ -254,6 +271,19 @@ func (t *problemTracker) findProblemsOfReplacements() {
 		}
 		t.add(subject, ProblemKind(o.Kind), patience, func() string { return o.Text })
 	}
+}
+
+// findUnreadableKeys adds the problem of values that no source has delivered. Its text names no key, because clients
+// that may not read the key can see it.
+func (t *problemTracker) findUnreadableKeys() {
+	count := t.values.UnreadableCount()
+	if count == 0 {
+		return
+	}
+	t.add(problemSubject{what: "the values of ", member: t.config.Address}, ProblemUnreadableKeys, 0, func() string {
+		return fmt.Sprintf("%s cannot read %s from its disk or from another replica; its log names each key",
+			t.config.Address, formatCount(count, "value"))
+	})
 }
 
 // findRepairs adds the problem of recent repairs.

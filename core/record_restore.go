@@ -112,9 +112,13 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		id.Uint() // the index in the window
 		m.dedup.windowFor(life).markAccepted(r.Uint())
 	case recordImport:
-		m.imports.restore(&id, &r)
+		m.imports.restore(record, &id, &r)
 	case recordVersion:
-		m.store.Restore(&r, uint64(m.position))
+		if record.IsCold() {
+			m.cold.restore(record, &r)
+		} else {
+			m.store.Restore(&r, uint64(m.position))
+		}
 		id = codec.NewReader(nil)
 	default:
 		return fmt.Errorf("%w: unknown kind %q", ErrDamaged, record.Key[0])

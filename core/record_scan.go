@@ -1,12 +1,10 @@
 package core
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/store"
 )
 
 // IsScannedRecord reports whether a RecordScan is responsible for the disk record with the given key. The other records
@@ -15,21 +13,23 @@ func IsScannedRecord(key []byte) bool {
 	return len(key) > 0 && (key[0] == recordVersion || key[0] == recordExecutedForward || key[0] == recordImport && len(key) > 1)
 }
 
-var errImportsRemain = errors.New("the node must first finish importing a backup")
-
 // RecordScan recreates disk records from a machine's memory, to repair a damaged disk (SPEC §29). It does not change the
 // machine, which may take steps between the batches. The batches and the records of those steps, applied in order,
 // replace all records of the range that a restart needs.
+//
+// For a cold value, the scan returns the cold form. The shell must replace it with the record that matches it, or else
+// with the lost form; see Record.Matches and Record.AsLost.
 type RecordScan struct {
 	replica  *replicaState
 	dedup    *forwardDeduplicator
-	imports  *backupImporter
+	imports  *importQueue
 	from, to string
 
-	slot    shard.Slot     // the next one to list
-	keys    []string       // the rest of the last listed slot
-	windows []*dedupWindow // those that are left
-	index   uint64         // the next one in windows[0]
+	slot       shard.Slot     // the next one to list
+	keys       []string       // the rest of the last listed slot
+	windows    []*dedupWindow // those that are left
+	index      uint64         // the next one in windows[0]
+	nextImport importIndex
 }
 
 // ScanRecords begins a scan of the records with from <= key < to.
@@ -37,7 +37,7 @@ func (m *Machine) ScanRecords(from, to []byte) *RecordScan {
 	return &RecordScan{
 		replica: &m.replicaState,
 		dedup:   &m.dedup,
-		imports: &m.imports,
+		imports: &m.imports.queue,
 		from:    string(from),
 		to:      string(to),
 		windows: slices.Clone(m.dedup.windows),
@@ -45,11 +45,8 @@ func (m *Machine) ScanRecords(from, to []byte) *RecordScan {
 }
 
 // Next examines about maxBytes of keys and values, but lists the keys of a slot at once. It returns the records that it
-// has found, and whether they are the last. It fails if the range may hold unfinished imports.
+// has found, and whether they are the last. The error is always nil.
 func (s *RecordScan) Next(maxBytes int) (records []Record, done bool, err error) {
-	if s.imports.remainingCount() > 0 && s.from < string(recordImport+1) && s.to > string(recordImport) {
-		return nil, false, errImportsRemain
-	}
 	for maxBytes > 0 {
 		var record Record
 		switch {
@@ -59,6 +56,9 @@ func (s *RecordScan) Next(maxBytes int) (records []Record, done bool, err error)
 			maxBytes -= s.listNextSlot()
 		case len(s.windows) > 0:
 			record = s.nextExecutedForward()
+		case int(s.nextImport) < len(s.imports.all):
+			record = s.imports.record(s.nextImport)
+			s.nextImport++
 		default:
 			return records, true, nil
 		}
@@ -91,7 +91,7 @@ func (s *RecordScan) nextVersion() Record {
 	record := Record{Key: VersionRecordKey(s.keys[0])}
 	v, _ := s.replica.store.Lookup(s.keys[0])
 	if v != nil {
-		record.Value = store.AppendVersion(nil, v)
+		record.Value = appendVersionOrColdForm(nil, v)
 	}
 	s.keys = s.keys[1:]
 	return record

@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -20,6 +21,7 @@ type replicaState struct {
 	clock        hlc.Clock
 	reached      int64 // the latest expiry time that this node has seen pass, in milliseconds; see expiry_time.go
 	store        *store.Store
+	values       *loader.Loader
 	lastWriteSeq uint64    // sequence number of the last write under this node's replica id
 	complete     shard.Set // slots that this node has fully transferred or has served
 	advertised   advertisedVector

@@ -118,7 +118,7 @@ func (rt *callRouter) startImportBatch() {
 	for n := 0; n < rt.config.Limits.ImportBatch && size < rt.config.CopyBytes; n++ {
 		next, ok := rt.imports.takeNext()
 		if !ok {
-			return
+			break
 		}
 		size += len(next.Value)
 		sampled := rt.imports.flow.count(&next.BackupEntry)
@@ -126,6 +126,7 @@ func (rt *callRouter) startImportBatch() {
 			rt.imports.flow.addSample(c, sampled)
 		}
 	}
+	rt.imports.loadNextBatch(rt.values)
 }
 
 // importKey starts the write of one key from a backup. It returns the call if that has to wait. For isSample,
@@ -275,6 +276,7 @@ func (rt *callRouter) rerouteWaitingCalls() {
 			if !c.decided && c.contest == nil { // a queued call continues when the leadership ends
 				rt.routeCall(c)
 			}
+		case callLoading: // the end of its load routes it again
 		case callRunning, callAwaitingReplicas:
 		}
 	}

@@ -28,6 +28,8 @@ func (rt *callRouter) timeOutCall(c *call) {
 		rt.lister.pollWatch(c)
 	case c.state == callAwaitingVotes:
 		rt.commands.giveUp(c)
+	case c.state == callLoading:
+		rt.responder.rejectForSlowLoad(c)
 	case c.state == callParked:
 		rt.probe(ProbeUnsatisfied)
 		rt.responder.respond(c, callResult{status: wire.StatusUnsatisfied})

@@ -14,7 +14,7 @@ type responder struct {
 	*nodeEnv
 	*replicaState
 	*placement
-	reroute  func(*call) // see demoteCounterReset
+	reroute  func(*call) // see demoteCounterReset and awaitsValues
 	imports  *backupImporter
 	tasks    *taskRunner
 	dedup    *forwardDeduplicator
@@ -41,7 +41,7 @@ func (rp *responder) isNew(c *call) bool { return c == &rp.current }
 // call's copy on the heap. A call that was already waiting keeps its deadline. If too many calls are waiting, or c
 // would delay a shutdown, suspendCall rejects c and returns nil.
 func (rp *responder) suspendCall(c *call, state callState, timeout, retryAfter time.Duration) *call {
-	if state == callParked && rp.stopping && !c.isFromLocalRestore() {
+	if state.precedesRun() && rp.stopping && !c.isFromLocalRestore() {
 		rp.rejectDuringShutdown(c)
 		return nil
 	}
@@ -86,7 +86,7 @@ func (rp *responder) cancelRequest(id RequestID) {
 	c := rp.waiting.byRequestID[id]
 	switch {
 	case c == nil:
-	case c.op.Writes() && (c.state == callParked || c.state == callAwaitingVotes && !c.made()):
+	case c.op.Writes() && (c.state.precedesRun() || c.state == callAwaitingVotes && !c.made()):
 		rp.respond(c, callResult{status: wire.StatusUnsatisfied})
 	default:
 		rp.removeWaitingCall(c)

@@ -19,6 +19,7 @@ type transferManager struct {
 	*replicaState
 	collector *tombstoneCollector
 	receiver  *transfer.Receiver
+	loads     peerLoads
 	logged    string // the last alarm about ownerless slots
 
 	unsynced []installedRange // oldest first
@@ -40,9 +41,23 @@ type installedRange struct {
 func newTransferReceiver(e *nodeEnv) *transfer.Receiver {
 	c := &e.config
 	return transfer.NewReceiver(transfer.Config{
-		ChunkBytes: c.ChunkBytes, PartBytes: c.Limits.PartBytes, WindowBytes: c.Limits.WindowBytes, Pulls: c.Limits.Pulls,
+		ChunkBytes: c.ChunkBytes, PartBytes: c.Limits.PartBytes, WindowBytes: c.transferWindow(), Pulls: c.Limits.Pulls,
 		Queue: c.CopyPause, RetryInterval: c.RetryInterval,
 	}, e.boot>>1) // responses to an earlier boot must match no pull: that boot's data may be lost
+}
+
+// windowsPerBudget limits the window of a node that ejects values. A transfer holds about four windows in memory: one in
+// flight, two staged, and one that is not durable yet.
+const windowsPerBudget = 8
+
+func (c *Config) hasStoreBudget() bool { return c.StoreBytes > 0 && !c.Volatile }
+
+// transferWindow returns the size of the largest window of an incoming transfer.
+func (c *Config) transferWindow() int {
+	if !c.hasStoreBudget() {
+		return c.Limits.WindowBytes
+	}
+	return min(c.Limits.WindowBytes, max(c.StoreBytes/windowsPerBudget, c.Limits.PartBytes))
 }
 
 // Progress returns the progress of the long transfers.
@@ -105,7 +120,8 @@ func (tm *transferManager) input() transfer.Input {
 	}
 	return transfer.Input{
 		Now: tm.mono, Applied: tm.store.Applied(), Links: tm, CanSize: tm.configuration.Enables(release.SizedParts),
-		Busy: unsynced > tm.config.Limits.WindowBytes, Fragmented: len(tm.store.Applied()) > tm.holdThreshold(),
+		Busy: unsynced > tm.config.transferWindow(), HasBudget: tm.config.hasStoreBudget(),
+		Fragmented: len(tm.store.Applied()) > tm.holdThreshold(),
 	}
 }
 
@@ -229,6 +245,15 @@ func (tm *transferManager) respondToPull(from int, epoch uint64, p *wire.Pull) {
 		size = 1
 	}
 	state.Versions, state.Cursor, state.Last = tm.store.NextTransferPart(cursor, &request, size)
+	retry := func(from int, _ string, failed bool) {
+		if !failed { // a part must not skip a key, so the requester gets none, and tries another source
+			tm.respondToPull(from, epoch, p)
+		}
+	}
+	id := peerRequestID{sender: tm.incarnationOf(from), number: p.Transfer, cursor: p.Cursor}
+	if tm.loads.awaitsValues(id, state.Versions, retry) {
+		return
+	}
 	tm.receiver.NoteServed(from, state)
 	tm.sendToMember(from, tm.latestPosition(), state)
 }

@@ -98,17 +98,30 @@ func (m *Machine) Versions(yield func(*store.Version) bool) { m.store.Versions(y
 // LiveKeys returns the number of local keys that are not deleted.
 func (m *Machine) LiveKeys() uint64 { return m.store.LiveKeyCount() }
 
-// SlotBytes returns the approximate memory of the local keys and tombstones in each slot, without system keys.
+// SlotBytes returns the approximate memory of the local keys and tombstones in each slot, without system keys. It counts
+// cold values as if they were resident.
 func (m *Machine) SlotBytes() [shard.Slots]uint64 { return m.store.SlotBytes() }
+
+// Usage returns the sizes of the local keys, resident values and cold values, in constant time.
+func (m *Machine) Usage() store.Usage { return m.store.Usage() }
+
+// SlotUsage is like Usage for one slot.
+func (m *Machine) SlotUsage(slot shard.Slot) store.Usage { return m.store.SlotUsage(slot) }
 
 // TombstoneBytes returns the part of SlotBytes that tombstones take, in all slots together.
 func (m *Machine) TombstoneBytes() uint64 { return m.store.TombstoneBytes() }
 
 // PendingImports calls yield for each key of a backup whose import has not begun, until yield returns false. The caller
-// must not modify or retain the entries.
+// must not modify or retain the entries. A value that is cold is empty.
 func (m *Machine) PendingImports(yield func(*BackupEntry) bool) {
-	for i := range m.imports.pending {
-		if !yield(&m.imports.pending[i].BackupEntry) {
+	m.PendingImportSizes(func(entry *BackupEntry, _ int) bool { return yield(entry) })
+}
+
+// PendingImportSizes is like PendingImports, and also yields the length of each value, whether it is cold or not.
+func (m *Machine) PendingImportSizes(yield func(*BackupEntry, int) bool) {
+	for _, at := range m.imports.queue.pending {
+		entry, cold := m.imports.queue.entry(at)
+		if !yield(&entry, len(entry.Value)+int(cold.Size)) {
 			return
 		}
 	}
@@ -156,6 +169,12 @@ type Stats struct {
 	Voters   int             // number of Raft voters
 	VotersUp int             // number of Raft voters presumed up
 
+	LoadWaits   int // requests, pulls and other work that wait for cold values or pin them
+	PinnedKeys  int // keys whose values this work keeps resident
+	PinnedBytes int // size of these values, counted once for each piece of work
+	Unreadable  int // keys with an unreadable record; one that is overwritten counts until its next retry
+
+	Usage      store.Usage       // sizes of the keys, the resident values and the cold values
 	Records    store.RecordBytes // memory of the idempotency records
 	MinRelease release.Number    // oldest release that a member may run; zero without a cluster
 }
@@ -167,9 +186,15 @@ func (m *Machine) Stats() Stats {
 		Keys: m.store.LiveKeyCount(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size + m.waiting.imports.size,
 		Outstanding: len(m.waiting.forwarded), Copying: !m.transfers.receiver.IsIdle(),
 		Expiring:     m.schema >= expiringSchema,
+		Usage:        m.store.Usage(),
 		ClockDispute: m.clocks.dispute(),
 		ClockLead:    m.clocks.hybridClockLead(), ClockError: m.clocks.reportedError(), Records: m.store.RecordBytes(),
 	}
+	loads := m.values.Stats()
+	f.LoadWaits = loads.Waits
+	f.PinnedKeys = loads.PinnedKeys
+	f.PinnedBytes = loads.PinnedBytes
+	f.Unreadable = loads.Damaged
 	if m.imports.inProgress {
 		f.Restored, f.ToRestore = m.imports.total-min(m.imports.total, m.imports.remainingCount()), m.imports.total
 		f.RestoreLeft = m.restoreEstimate.left

@@ -34,13 +34,15 @@ type StoredState struct {
 }
 
 // Add adds a record to s. If the record holds the version of a key, Add returns that version instead of keeping it.
-// The error wraps ErrDamaged for a malformed record, or else ErrRecords for a format of a newer release.
+// The error wraps ErrDamaged for a malformed record or a lost version, or else ErrRecords for a format of a newer release.
 func (s *StoredState) Add(record Record) (v *store.Version, err error) {
 	if len(record.Key) == 0 {
 		return nil, fmt.Errorf("%w: empty key", ErrDamaged)
 	}
 	r := codec.NewReader(record.Value)
 	switch kind := record.Key[0]; {
+	case kind == recordVersion && record.IsLost():
+		return nil, lostValueError(ErrDamaged, record)
 	case kind == recordVersion:
 		v = new(store.ReadVersion(&r))
 	case kind == recordFormat:

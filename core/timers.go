@@ -69,6 +69,9 @@ func (m *Machine) nextWakeTime() time.Duration {
 		next = min(next, m.disk.hangTimer(m.config.SuspectAfter))
 	}
 	next = min(next, m.announcer.healthTimer(), m.backgroundTimer(), m.tasks.timer())
+	if m.values.IsActive() {
+		next = min(next, m.cold.timer())
+	}
 	if m.tasks.hasReady() || m.mustStartOver() {
 		return m.mono
 	}
@@ -85,7 +88,7 @@ func (m *Machine) isUnfitToLead() bool {
 }
 
 // hasBacklog reports whether any task of the pacer has work left. Imports may have to wait for those in flight.
-func (m *Machine) hasBacklog() bool { return len(m.imports.pending) > 0 || m.hasLocalBacklog() }
+func (m *Machine) hasBacklog() bool { return len(m.imports.queue.pending) > 0 || m.hasLocalBacklog() }
 
 func (m *Machine) hasLocalBacklog() bool {
 	return m.expirer.hasExpiredKeys() || m.collector.canDropTombstones() || m.hasDroppedRecords() || m.store.HasUnsortedKeys()

@@ -45,6 +45,8 @@ type replicaVerifier struct {
 	lag       *lagTracker
 	receiver  *transfer.Receiver
 	passes    *antientropy.Verifier
+	loads     peerLoads // requests whose responses need cold values
+	ties      peerLoads // responses with a version that only its value can order
 
 	repaired   uint64
 	keys       []string
@@ -103,22 +105,56 @@ func (v *replicaVerifier) isCatchingUpWith(member int) bool {
 	return !v.receiver.IsIdle() && (len(v.peers[member].have) == 0 || v.lag.isAhead(member))
 }
 
-// respond handles a sibling's checksums.
-func (v *replicaVerifier) respond(from int, epoch uint64, request *wire.Checksums) {
+// respond handles a sibling's checksums. The response omits the given unreadable keys: they could repair nothing, and must
+// not stop the comparison of the others.
+func (v *replicaVerifier) respond(from int, epoch uint64, request *wire.Checksums, unreadable ...string) {
 	if epoch != v.configuration.Epoch || v.serving == nil || !v.serving.Slots.Contains(&request.Slots) || v.stage.hasEnded() {
 		return
 	}
 	if request.Suspect {
 		v.passes.Recheck()
 	}
-	v.sendToMember(from, v.latestPosition(), antientropy.Respond(v.store, request, v.config.Limits.Compared, v.config.Limits.PartBytes))
+	response := antientropy.Respond(v.store, request, v.config.Limits.Compared, v.config.Limits.PartBytes)
+	response.Versions = slices.DeleteFunc(response.Versions, func(version store.Version) bool {
+		return version.IsCold() && slices.Contains(unreadable, version.Key)
+	})
+	retry := func(from int, key string, failed bool) {
+		if failed {
+			unreadable = append(unreadable, key)
+		}
+		v.respond(from, epoch, request, unreadable...)
+	}
+	if !v.loads.awaitsValues(peerRequestID{sender: v.incarnationOf(from), number: request.ID}, response.Versions, retry) {
+		v.sendToMember(from, v.latestPosition(), response)
+	}
 }
 
-// receive handles a sibling's response, and repairs the keys that it proves wrong.
+// receive handles a sibling's response once the values that it must be compared with are resident.
 func (v *replicaVerifier) receive(from int, epoch uint64, response *wire.Mismatches) {
 	if epoch != v.configuration.Epoch || v.stage.hasEnded() {
 		return
 	}
+	retry := func(from int, _ string, failed bool) {
+		switch {
+		case epoch != v.configuration.Epoch || v.isOutOfSpace():
+		case failed: // the keys with cold values stay undecided
+			v.compare(from, response)
+		default:
+			v.receive(from, epoch, response)
+		}
+	}
+	id := peerRequestID{sender: v.incarnationOf(from), number: response.ID}
+	var tied []store.Version
+	for _, mine := range v.localReplica().NeededValues(response.Versions) {
+		tied = append(tied, *mine)
+	}
+	if !v.ties.awaitsValues(id, tied, retry) {
+		v.compare(from, response)
+	}
+}
+
+// compare repairs the keys that a sibling's response proves wrong.
+func (v *replicaVerifier) compare(from int, response *wire.Mismatches) {
 	repairs := v.passes.Receive(v.mono, v.localReplica(), from, response)
 	if len(repairs) == 0 {
 		return

@@ -41,12 +41,20 @@ func (m *Machine) IsRequestQueued(id RequestID) bool {
 	return c != nil && m.waiting.ready.contains(c) && m.router.resumedBytes >= m.config.Limits.ResumedBytes
 }
 
+// IsRequestLoading reports whether a local client's request waits for cold values at this node.
+func (m *Machine) IsRequestLoading(id RequestID) bool {
+	c := m.waiting.byRequestID[id]
+	return c != nil && c.load.IsLoading()
+}
+
 func (rt *callRouter) describeWait(c *call) string {
 	asked := rt.describeForwardTargets(c)
 	switch {
 	case c.state == callAwaitingReplicas:
 		have, want := rt.confirmer.countReplicas(c, &c.result)
 		return fmt.Sprintf("the write is applied, and %d of the %s required have confirmed it", have, formatCount(want, "replica"))
+	case c.load.IsLoading():
+		return "a value is being loaded from disk"
 	case c.contest != nil:
 		return "the key is contended, and the request is queued"
 	case c.made():

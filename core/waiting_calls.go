@@ -8,6 +8,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/heap"
+	"github.com/sequitur-kv/sequitur/core/internal/loader"
 )
 
 // waitingCalls holds all waiting calls, indexed by each event that can end a wait. Only the methods add and remove
@@ -22,13 +23,15 @@ type waitingCalls struct {
 	deciding    callList            // commands waiting for their shard's log
 	watching    callList            // watch queries waiting for a change
 	parked      waitingCallTotals   // load of the calls waiting for dependencies
-	elsewhere   waitingCallTotals   // load of the calls waiting for other nodes
+	elsewhere   waitingCallTotals   // load of the calls waiting for other nodes or the disk
 	imports     waitingCallTotals   // load of this node's imports, which importFlow limits
+
+	values *loader.Loader
 }
 
-func newWaitingCalls() waitingCalls {
+func newWaitingCalls(values *loader.Loader) waitingCalls {
 	timers := heap.New(func(a, b *call) bool { return a.due < b.due }, func(c *call) *int { return &c.timerIndex })
-	return waitingCalls{byRequestID: make(map[RequestID]*call), forwarded: make(map[uint64]*call), timers: timers}
+	return waitingCalls{byRequestID: make(map[RequestID]*call), forwarded: make(map[uint64]*call), timers: timers, values: values}
 }
 
 // waitingCallTotals counts waiting calls and the bytes of their keys and values.
@@ -83,6 +86,7 @@ func (w *waitingCalls) remove(c *call) {
 	}
 	w.removeFromStateIndex(c)
 	w.dropForwards(c)
+	w.releaseValues(c)
 	if !c.isForwardedByMember() {
 		delete(w.byRequestID, c.request)
 	}
@@ -90,10 +94,21 @@ func (w *waitingCalls) remove(c *call) {
 
 // changeState makes the request c wait for another kind of event, and updates the counts and indexes.
 func (w *waitingCalls) changeState(c *call, state callState) {
+	if state != c.state {
+		w.releaseValues(c)
+	}
 	w.removeFromStateIndex(c)
 	w.adjustCountAndSize(c, -1)
 	c.state = state
 	w.adjustCountAndSize(c, 1)
+}
+
+// releaseValues ends the wait of c for cold values, if it has one, and unpins them.
+func (w *waitingCalls) releaseValues(c *call) {
+	if c.load != nil {
+		w.values.Release(c.load)
+		c.load = nil
+	}
 }
 
 // reschedule sets the time of the next retry of the waiting request c, which is never later than its deadline.
@@ -238,6 +253,10 @@ func (w *waitingCalls) checkIndexes() error {
 			return fmt.Errorf("waiting request %d is not indexed by its id", c.request)
 		case slices.ContainsFunc(c.attempts, func(a forwardAttempt) bool { return w.forwarded[a.counter] != c }):
 			return fmt.Errorf("forwarded request for key %q is missing from the index of requests that await a reply", c.key)
+		case c.state == callLoading && (!c.load.IsLoading() || c.due != c.deadline):
+			return fmt.Errorf("request for key %q is waiting for values, but has no load in progress, or has a retry scheduled", c.key)
+		case c.load != nil && c.state != callLoading && !c.awaitsLeader():
+			return fmt.Errorf("request for key %q has pinned values, but is not about to read them", c.key)
 		case c.state == callParked && c.waitIndex >= 0:
 			parked++
 		case c.state == callParked:

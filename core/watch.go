@@ -16,7 +16,7 @@ import (
 // respondWithChanges responds to a watch query with the next part of the changes in this node's shard.
 func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	since := q.Since
-	if q.Shared && c.state != callWatching {
+	if q.Shared && c.state != callWatching && c.state != callLoading {
 		l.endSharedQueryOf(c.forwarder)
 	}
 	cursor, cursorValid := decodeScanCursor(q.After, l.boot)
@@ -34,6 +34,7 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	scale := l.scaleOfChanges(c, q)
 	a := watchResponseBuilder{
 		limit: scale * l.config.ChunkBytes, q: q, configuration: l.configuration, now: now, context: causal.Context{Vector: l.spare[:0]},
+		values: l.partValuesFor(q),
 	}
 	a.context.Clock = l.clock.Highest() // the watcher's position also covers writes of other keys, and those that lost a conflict
 	if since.Epoch == 0 {               // any absent key may be a dropped tombstone
@@ -46,6 +47,9 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 		return
 	}
 	a.part, _ = l.appendPending(a.part, q, "", true, skippedKeys{}, &a.context)
+	if l.responder.awaitsValues(c, a.values.class) {
+		return
+	}
 	if traces := l.store.VersionKindsSeen() &^ store.TraceAny; traces != 0 {
 		a.part = wire.AppendVersionKinds(a.part, byte(traces))
 	}
@@ -104,6 +108,7 @@ type watchResponseBuilder struct {
 	configuration *view.Configuration
 	now           hlc.Time
 	part          []byte
+	values        partValues
 	count         int
 	context       causal.Context
 	expired       hlc.Time
@@ -136,16 +141,32 @@ func (a *watchResponseBuilder) addVersion(v *store.Version) bool {
 	}
 	e := wire.Entry{Key: []byte(v.Key), Deleted: gone, Clock: v.Clock(), Dot: v.Dot, Expires: v.Expires()}
 	if !gone && a.q.Values {
-		e.Value = v.Value
+		if !a.hasRoomFor(len(v.Key) + v.ValueSize()) {
+			return false
+		}
+		e.Value = a.values.read(v)
+		a.appendEntry(&e, v.Context)
+		return true
 	}
 	return a.addEntry(&e, v.Context)
 }
 
+// hasRoomFor reports whether the response can take a key and value of the given size.
+func (a *watchResponseBuilder) hasRoomFor(size int) bool {
+	isFull := !a.unlimited && a.count > 0 && len(a.part)+a.values.coldBytes+size > a.limit
+	return !isFull
+}
+
 // addEntry appends e, whose version has the given context. It returns false if the response is full.
 func (a *watchResponseBuilder) addEntry(e *wire.Entry, context causal.Packed) bool {
-	if !a.unlimited && a.count > 0 && len(a.part)+len(e.Key)+len(e.Value) > a.limit {
+	if !a.hasRoomFor(len(e.Key) + len(e.Value)) {
 		return false
 	}
+	a.appendEntry(e, context)
+	return true
+}
+
+func (a *watchResponseBuilder) appendEntry(e *wire.Entry, context causal.Packed) {
 	if e.Deleted {
 		a.expired = max(a.expired, e.Expires)
 	}
@@ -155,7 +176,6 @@ func (a *watchResponseBuilder) addEntry(e *wire.Entry, context causal.Packed) bo
 	a.part = wire.AppendChange(a.part, e)
 	a.count++
 	context.MergeInto(&a.context)
-	return true
 }
 
 // vectorForKeys is like shardVector, for a watcher of named keys that depends on the writes in needed.

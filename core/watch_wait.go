@@ -17,8 +17,8 @@ func (l *keyLister) suspendUntilChange(c *call, q *wire.Listing) bool {
 	if l.stopping {
 		return false
 	}
-	if c.state == callWatching {
-		return l.mono < c.deadline
+	if c.watch != nil { // a query that has gone on to load values does not begin another wait
+		return c.state == callWatching && l.mono < c.deadline
 	}
 	wait := l.config.DependencyWait / 2
 	if c = l.responder.suspendCall(c, callWatching, wait, wait); c == nil {

@@ -13,12 +13,19 @@ import (
 // components point to each other. It keeps the fields of e that describe the process rather than the incarnation.
 func (m *Machine) reset(e nodeEnv, position Position) {
 	e.beginIncarnation()
-	*m = Machine{nodeEnv: e, waiting: newWaitingCalls()}
+	oldLoader := m.values
+	*m = Machine{nodeEnv: e}
 	env := &m.nodeEnv
 	m.journal = journal{nodeEnv: env, position: position}
 	m.placement = placement{nodeEnv: env}
-	m.replicaState = replicaState{nodeEnv: env, journal: &m.journal, placement: &m.placement, store: store.New(), pacer: backgroundPacer{journal: &m.journal}}
+	m.cold = coldValues{state: &m.replicaState, counters: &m.counters}
+	keys := store.New()
+	m.replicaState = replicaState{
+		nodeEnv: env, journal: &m.journal, placement: &m.placement, store: keys, values: m.cold.newLoader(&m.config, keys, oldLoader),
+		pacer: backgroundPacer{journal: &m.journal},
+	}
 	m.store.SetLimits(m.config.Limits.storeLimits())
+	m.waiting = newWaitingCalls(m.values)
 	m.tasks = newTaskRunner(env, m.router.submitInternalCall)
 	m.driver = newTaskDriver(&m.replicaState, &m.tasks, env)
 	m.logs = newShardLogs(&logReplica{replicaState: &m.replicaState, transfers: &m.transfers, raft: &m.raft, clocks: &m.clocks})
@@ -42,7 +49,7 @@ func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfe
 	m.evaluator = newEvaluator(state, &m.collector, &m.expiry)
 	m.writer = versionWriter{nodeEnv: env, journal: journal, placement: placement, replicaState: state}
 	m.raft = configLog{replicaState: state, imports: &m.imports}
-	m.transfers = transferManager{replicaState: state, collector: &m.collector, receiver: receiver}
+	m.transfers = transferManager{replicaState: state, collector: &m.collector, receiver: receiver, loads: peerLoads{node: state}}
 	m.lag = lagTracker{replicaState: state}
 	m.catchUp = catchUpTracker{
 		nodeEnv: env, placement: placement, replicaState: state, clocks: &m.clocks, transfers: &m.transfers, collector: &m.collector,
@@ -93,7 +100,7 @@ func (m *Machine) connectCalls() {
 		replicaState: state, waiting: &m.waiting, catchUp: &m.catchUp, responder: &m.responder, obstacles: &m.obstacles, logs: m.logs,
 		clocks: &m.clocks, contests: &m.contests, leases: &m.leases, dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers,
 		recoverer: &m.recoverer, reroute: m.router.routeCall, onCommit: m.replication.resumeAfterCommit, queued: &m.waiting.deciding,
-		holds: readHolds{nodeEnv: env}, awaited: awaitedKeys{},
+		holds: readHolds{nodeEnv: env}, awaited: awaitedKeys{}, reserved: reservedKeys{},
 		lister: &m.lister, notices: &m.notices,
 	}
 	m.changer = writeCoordinator{taskDriver: &m.driver, responder: &m.responder, running: make(map[RequestID]*drivenTask)}
@@ -116,6 +123,11 @@ func (m *Machine) connectObservers(passes *antientropy.Verifier, receiver *trans
 		nodeEnv: env, placement: placement, discovery: &m.discovery, confirmer: &m.confirmer, lag: &m.lag, notices: &m.notices, router: &m.router,
 		announcer: &m.announcer,
 	}
-	m.verifier = replicaVerifier{replicaState: state, collector: &m.collector, lister: &m.lister, lag: &m.lag, receiver: receiver, passes: passes}
-	m.problems = problemTracker{placement: placement, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier, logs: m.logs}
+	m.verifier = replicaVerifier{
+		replicaState: state, collector: &m.collector, lister: &m.lister, lag: &m.lag, receiver: receiver, passes: passes,
+		loads: peerLoads{node: state}, ties: peerLoads{node: state},
+	}
+	m.problems = problemTracker{
+		placement: placement, imports: &m.imports, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier, logs: m.logs, values: m.values,
+	}
 }

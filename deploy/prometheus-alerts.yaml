@@ -172,7 +172,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The restore at {{ $labels.instance }} does not fit into memory"
+          summary: "The restore at {{ $labels.instance }} does not fit into memory or on disk"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#restore-too-large
 
       - alert: SequiturRestoreIncomplete
@@ -242,6 +242,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has found a damaged file in its data directory"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#disk-damaged
+
+      - alert: SequiturUnreadableKeys
+        expr: sequitur_problems{kind="unreadable-keys"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read some values from its disk or from another replica"
+          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#unreadable-keys
 
       - alert: SequiturReplicasDiffered
         expr: sequitur_problems{kind="replicas-differed"} > 0

@@ -13,6 +13,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // snapshotter is a Log that can provide a consistent snapshot of its records, for a backup, while the node keeps
@@ -51,6 +52,11 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 	}
 	if c := b.node.engine.currentConfiguration(); c != nil && c.IsStandIn(c.MemberOf(b.node.engine.snapshotStats().life)) {
 		writeUnavailable(w, r, "This node is running without its volume; kvnode status shows the remedy")
+		return
+	}
+	unreadable := b.node.engine.snapshotStats().Unreadable
+	if unreadable > 0 { // an aborted backup cannot give the reason
+		writeUnavailable(w, r, "This node cannot read the value of "+words.Counted(unreadable, "key")+"; kvnode status shows the remedy")
 		return
 	}
 	release, ok := b.busy.tryAcquire(r)

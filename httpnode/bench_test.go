@@ -44,7 +44,7 @@ func BenchmarkServe(b *testing.B) {
 // compare sends b.N requests each to handler and ceiling, in alternating rounds.
 func compare(b *testing.B, handler http.Handler, request []byte, ceiling http.Handler, constant []byte) {
 	const turns = 20
-	own, other := newLoad(b, handler, request), newLoad(b, ceiling, constant)
+	own, other := newBenchClients(b, handler, request), newBenchClients(b, ceiling, constant)
 	each := b.N/turns + 1
 	var took, ceilingTook time.Duration
 	for range turns {
@@ -56,18 +56,18 @@ func compare(b *testing.B, handler http.Handler, request []byte, ceiling http.Ha
 	b.ReportMetric(float64(ceilingTook)/float64(took), "of-ceiling")
 }
 
-// load is a server and a set of connections that repeatedly send it one request.
-type load struct {
+// benchClients is a server and a set of connections that repeatedly send it one request.
+type benchClients struct {
 	request     []byte
 	connections []net.Conn
 	readers     []*bufio.Reader
 }
 
-func newLoad(b *testing.B, handler http.Handler, request []byte) *load {
+func newBenchClients(b *testing.B, handler http.Handler, request []byte) *benchClients {
 	const connections = 32
 	server := httptest.NewServer(handler)
 	b.Cleanup(server.Close)
-	l := &load{request: request}
+	l := &benchClients{request: request}
 	for range connections {
 		conn, err := net.Dial("tcp", server.Listener.Addr().String())
 		if err != nil {
@@ -80,7 +80,7 @@ func newLoad(b *testing.B, handler http.Handler, request []byte) *load {
 }
 
 // send sends n requests, spread over the connections.
-func (l *load) send(b *testing.B, n int) time.Duration {
+func (l *benchClients) send(b *testing.B, n int) time.Duration {
 	begin := time.Now()
 	left := atomic.Int64{}
 	left.Store(int64(n))
@@ -179,7 +179,7 @@ func (w *discardWriter) Write(p []byte) (int, error) { return len(p), nil }
 func BenchmarkReplicated(b *testing.B) {
 	nodes := serveCluster(b, 3, Config{}).Nodes()
 	b.Run("put", func(b *testing.B) {
-		l := newLoad(b, nodes[0].Handler(), rawRequest("PUT", "/key-value-store/key", `{"value":"0123456789","causal-metadata":""}`))
+		l := newBenchClients(b, nodes[0].Handler(), rawRequest("PUT", "/key-value-store/key", `{"value":"0123456789","causal-metadata":""}`))
 		b.ResetTimer()
 		took := l.send(b, b.N)
 		b.ReportMetric(float64(b.N)/took.Seconds(), "req/s")

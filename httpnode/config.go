@@ -70,8 +70,9 @@ type Config struct {
 	// MaxMemory is small.
 	MaxConnections int
 
-	// MaxMemory is the memory limit of the process in bytes, or 0 for none. Near the limit the node rejects new
-	// values, but still serves reads and deletions.
+	// MaxMemory is the memory limit of the process in bytes, or 0 for none. Near the limit, a node with a log of
+	// package disk keeps rarely used values only there. If that is not enough, the node rejects new values, but still
+	// serves reads and deletions.
 	MaxMemory uint64
 
 	// RequireQuorum treats every request for keys as if it had quorum=true, so that all writes are commands and all reads
@@ -215,4 +216,5 @@ func (c *Config) setDefaults() {
 	if c.Machine.Volatile = c.Log == nil; c.Machine.Volatile {
 		c.Log = memoryLog{}
 	}
+	c.setEjectionDefaults()
 }

@@ -24,8 +24,11 @@ type checkedLog interface {
 	CheckNow() diskcheck.Status
 }
 
-// scanRecords is the diskcheck.Source of the engine's log.
-func (e *engine) scanRecords(from, to []byte) func() ([]core.Record, bool, error) {
+// repairSource is the diskcheck.Source of the engine's log.
+type repairSource struct{ engine *engine }
+
+func (s repairSource) Scan(from, to []byte) func() ([]core.Record, bool, error) {
+	e := s.engine
 	var scan *core.RecordScan
 	return func() ([]core.Record, bool, error) {
 		e.mu.Lock()
@@ -37,6 +40,19 @@ func (e *engine) scanRecords(from, to []byte) func() ([]core.Record, bool, error
 			scan = e.machine.ScanRecords(from, to)
 		}
 		return scan.Next(repairBatchBytes)
+	}
+}
+
+func (s repairSource) Repaired(lost []core.Record) {
+	report := new(core.Load)
+	for _, record := range lost {
+		report.Records = append(report.Records, core.Record{Key: record.Key})
+	}
+	e := s.engine
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.isRunning() {
+		e.stepAndFlush(core.Input{Kind: core.InputLoaded, Load: report})
 	}
 }
 

@@ -24,13 +24,17 @@
 //	machine_call.go       a request that waits for the state machine's response
 //	step_time.go          measuring the processor time of steps, for /debug/steps
 //	engine_durability.go  appending records, holding responses until they are synced, halting on a failed write
+//	engine_loads.go       the readers that load cold values
 //	excluded_clusters.go  ignoring the cluster that a recovered one replaces
 //	log_interface.go      the Log interface (implemented by package disk), and the log for --in-memory
 //	diskspace.go          detecting a full disk
 //	memory_limit.go       detecting full memory (--max-memory)
+//	memory_ejection.go    the budget for cached values
+//	memory_backpressure.go  slowing down writes whose copies would fill the memory
 //	tombstone_problem.go  warning before tombstones fill it while a member is down
 //	memory_report.go            requesting the memory limits of the members, and the sizes of their slots
 //	memory_plan.go              refusing a reshard or an addition to a shard that does not fit
+//	disk_plan.go                the same for disk space
 //	restore_check.go            holding a restore that does not fit
 //	record_budget.go      the share of it that idempotency records may use
 //	peer_handler.go       the route for peer messages; the transport is package httpnode/internal/peers

@@ -26,6 +26,7 @@ import (
 type engine struct {
 	address       string
 	log           Log
+	reader        recordReader // nil if the log cannot read
 	logger        *slog.Logger
 	send          func(to string, message *wire.Message) // queues a message for a peer; must not block
 	flush         func()                                 // starts sending the queued messages; must not block
@@ -56,11 +57,14 @@ type engine struct {
 	syncRequested core.Position // position up to which a prompt sync has been requested
 	replies       outbox.Queue[core.Position, core.Response]
 	sends         outbox.Queue[core.Position, core.OutgoingMessage]
+	readers       readerPool
+	backlog       writeBacklog
 	space         diskSpace
 	memory        memoryMonitor
 	restore       restoreCheck
 	tombstones    *ProblemStatus // see checkTombstones; nil if there is no problem
 	snapshots     atomic.Int32   // see pauseTombstoneCollection
+	inSurge       atomic.Bool    // a copy of memory.isInSurge()
 	lagging       atomic.Bool    // see core.Output.Lagging
 	cluster       atomic.Uint64  // see publishCluster
 
@@ -69,10 +73,11 @@ type engine struct {
 	recording      *recording.File // nil if not recording
 	recordingEnded chan struct{}   // closed when the recording is full or its file is gone
 
-	stats    engineStats
-	requests requestStats // not guarded by the mutex
-	syncs    syncStats    // likewise
-	debug    bool         // log each accepted write, with the request that caused it
+	stats     engineStats
+	requests  requestStats      // not guarded by the mutex
+	syncs     syncStats         // likewise
+	loadTimes durationHistogram // likewise
+	debug     bool              // log each accepted write, with the request that caused it
 
 	// hidesCounts omits numbers of keys and records from errors and probes, which need no observe permission.
 	hidesCounts   bool
@@ -107,8 +112,10 @@ type engine struct {
 }
 
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
+	reader, _ := log.(recordReader)
 	return &engine{
-		log: log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
+		reader: reader,
+		log:    log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
 		setMinRelease: func(release.Number) {}, checkPlacement: func(*view.Configuration) {}, calls: make(map[core.RequestID]*machineCall), syncs: syncStats{origin: time.Now()},
 		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
 		queuedCopies:    func() int { return 0 },
@@ -129,6 +136,9 @@ func (e *engine) start(m stateMachine, position core.Position) {
 	if e.space.log != nil || e.memory.softLimit > 0 {
 		e.checkDiskSpace()
 		e.memory.records = m.Stats().Records
+		if e.memory.ejects {
+			e.memory.cache = valueCache{usage: m.Usage(), peak: m.Usage()}
+		}
 		e.checkMemory()
 		e.mu.Lock() // close may run at the same time
 		e.monitorDone = make(chan struct{})
@@ -166,8 +176,12 @@ func (e *engine) close() {
 // afterwards, so that the resulting messages are sent together. It returns an error if the engine is not running.
 func (e *engine) receiveMessages(messages []*wire.Message) error {
 	e.memory.makeRoomForReplies(messages)
+	if e.inSurge.Load() {
+		e.waitForEndOfSurge(throttledTime(messages))
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	e.throttleReplication(messages)
 	for _, message := range messages {
 		if !e.isExcluded(message.Cluster) {
 			e.stepMachine(core.Input{Kind: core.InputMessage, Message: message})
@@ -260,12 +274,13 @@ func (e *engine) stepMachine(input core.Input) {
 	e.space.setInput(&input)
 	input.Full = input.Full || e.removedDirectory != ""
 	input.Records = e.memory.recordState.level
+	input.StoreBytes = e.memory.storeBudget()
 	input.OverShare = e.memory.recordState.overShare
 	input.UnsentReplyBytes = e.heldCopies + e.queuedCopies()
 	input.Snapshotting = e.snapshots.Load() > 0
 	out := &e.output
 	if e.recording != nil {
-		e.recording.RecordInput(&input)
+		e.recordInput(&input)
 	}
 	if steptime.IsWatched() {
 		measureStep(e.machine, input, out)
@@ -280,11 +295,15 @@ func (e *engine) stepMachine(input core.Input) {
 	}
 	e.updatePeers()
 	e.setLagging(out.Lagging)
+	if e.memory.ejects {
+		e.memory.noteUsage(e.machine.Usage())
+	}
 
 	if out.Position != e.position {
 		e.position = out.Position
 		e.space.subtractRecordSizes(out.Records)
 		e.memory.addRecordSizes(out.Records)
+		e.backlog.add(out.Records, out.Position)
 		e.releaseDurableOutputs(e.appendRecords(input.Message, out))
 	}
 	e.stats.countOutput(out, e.machine.Incarnation())
@@ -304,6 +323,9 @@ func (e *engine) stepMachine(input core.Input) {
 			e.heldCopies += s.Message.CopiedBytes()
 			e.requestSync(s.After)
 		}
+	}
+	for _, load := range out.Loads {
+		e.startLoad(load)
 	}
 	for _, line := range out.Warnings {
 		e.logger.Warn(line)

@@ -65,6 +65,7 @@ func (e *engine) releaseDurableOutputs(durable core.Position) {
 		return
 	}
 	e.durable = durable
+	e.backlog.release(durable)
 	e.replies.Release(durable, func(r *core.Response) bool { e.deliverResponse(r); return true })
 	e.sends.Release(durable, func(s *core.OutgoingMessage) bool {
 		e.heldCopies -= s.Message.CopiedBytes()

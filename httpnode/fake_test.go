@@ -71,6 +71,8 @@ func (m *fakeMachine) RecordBytesOf(store.Account) store.RecordBytes { return st
 
 func (m *fakeMachine) Applied() causal.Coverage { return m.have }
 
+func (m *fakeMachine) Usage() store.Usage { return m.figures.Usage }
+
 func (m *fakeMachine) Stats() core.Stats { return m.figures }
 
 func (m *fakeMachine) Problems() []core.Problem { return m.problems }
@@ -197,6 +199,10 @@ func heartbeat(n uint64) *wire.Message {
 func (*fakeMachine) LogStatus() consensus.Status { return consensus.Status{} }
 
 func (*fakeMachine) RestoringMember() string { return "" }
+
+func (*fakeMachine) PrepareRedaction(input core.Input) core.Input { return input }
+
+func (*fakeMachine) SlotUsage(shard.Slot) store.Usage { return store.Usage{} }
 
 func (*fakeMachine) SlotBytes() (bytes [shard.Slots]uint64) { return bytes }
 func (*fakeMachine) TombstoneBytes() uint64                 { return 0 }

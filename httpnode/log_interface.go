@@ -46,6 +46,26 @@ type ReplaceableLog interface {
 	Replace(damage error) error
 }
 
+// recordReader is a Log that can read single records, so that a node need not keep all values in memory. Its Append
+// must then keep the records for which core.SurvivesForget is true.
+type recordReader interface {
+	// Read sets the value of each record to the stored one, or to nil if that is missing or unreadable. It returns the
+	// first error. It may block, and is called concurrently with all methods, even after Close.
+	Read(records []core.Record) error
+}
+
+// embeddableLog is a recordReader that can tell whether a Log has only inherited its methods. Such a Log ejects values only
+// if Config.Machine.StoreBytes is set.
+type embeddableLog interface {
+	IsWrappedBy(log any) bool
+}
+
+// coldStartLog is a recordReader that can leave values on disk when the node starts.
+type coldStartLog interface {
+	// LimitResident is called before Restore, which may then return the cold forms of records to stay within bytes.
+	LimitResident(bytes int)
+}
+
 // memoryLog is the log of an in-memory node. It stores nothing and reports every record as durable at once.
 type memoryLog struct{}
 

@@ -21,7 +21,10 @@ type stateMachine interface {
 	HasCaughtUp() bool
 	RestoringMember() string
 	SlotBytes() [shard.Slots]uint64
+	SlotUsage(slot shard.Slot) store.Usage
+	PrepareRedaction(input core.Input) core.Input
 	TombstoneBytes() uint64
+	Usage() store.Usage
 	CanExit() bool
 	UnreplicatedWarning() string
 	RejoinWarning() string

@@ -11,9 +11,9 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A node keeps all keys and values in memory. Once the live heap exceeds a share of the memory limit, the node
-// rejects new values. The remainder is headroom for garbage, for requests and for restarts, since recovery needs more
-// memory than the recovered data.
+// Once the live heap exceeds a share of the memory limit, the node rejects new values. The remainder is headroom for
+// garbage, for requests and for restarts, since recovery needs more memory than the recovered data. Values that the node
+// can eject do not count; see memory_ejection.go.
 
 // memoryBase is the approximate memory of a process that stores no keys. keyOverhead is the approximate memory of one
 // key in addition to the size of its log record. Both are in bytes.
@@ -37,15 +37,21 @@ type memoryMonitor struct {
 	gauge     func() (live, cycle uint64) // returns the live heap at the last GC, and that GC's number
 	collect   func()
 
-	state       core.MemoryPressure
-	live, cycle uint64
-	added       uint64    // bytes of records written since the last GC; live may include some
-	fresh       uint64    // bytes of records written since the last checkMemory
-	changed     bool      // data was written or dropped since the last forced GC
-	estimated   bool      // state is estimated from record sizes, not measured by a GC
-	nextGC      time.Time // earliest time to force a GC that checks whether deletions freed memory
-	idleGCs     int       // forced GCs since one that followed a change, or that found memory full
-	exceededAt  time.Time // the last check at which the heap was above the limit of state
+	ejects     bool       // the machine has a budget
+	copying    bool       // the node was copying slots at the last check
+	cache      valueCache // zero unless ejects is set
+	surgeStart time.Time  // see updateSurge; zero if there is no surge
+
+	state      core.MemoryPressure
+	live       uint64 // at the last GC, without the values that can be ejected
+	cycle      uint64
+	added      uint64    // bytes of records written since the last GC; live may include some
+	fresh      uint64    // bytes of records written since the last checkMemory
+	changed    bool      // data was written or dropped since the last forced GC
+	estimated  bool      // state is estimated from record sizes, not measured by a GC
+	nextGC     time.Time // earliest time to force a GC that checks whether deletions freed memory
+	idleGCs    int       // forced GCs since one that followed a change, or that found memory full
+	exceededAt time.Time // the last check at which the heap was above the limit of state
 
 	records          store.RecordBytes // of the idempotency records at the last check; see record_budget.go
 	liveRecords      uint64            // their part of live
@@ -78,16 +84,22 @@ func (m *memoryMonitor) addRecordSizes(records []core.Record) {
 		return
 	}
 	m.changed = true
+	if m.ejects { // noteUsage knows which part stays in memory
+		return
+	}
 	for i := range records {
 		if r := &records[i]; len(r.Key) > 1 && len(r.Value) > 0 {
-			size := uint64(len(r.Key)+len(r.Value)) + keyOverhead
-			m.added += size
-			m.fresh += size
+			m.addToEstimate(uint64(len(r.Key)+len(r.Value)) + keyOverhead)
 		}
 	}
+}
+
+func (m *memoryMonitor) addToEstimate(size uint64) {
+	m.added += size
+	m.fresh += size
 	// If the estimated heap size passes the hard limit between two measurements, start rejecting new values
 	// immediately. The next measurement shows whether the excess was only garbage.
-	if m.state == core.MemoryFree && m.countedLive()+m.added > m.hardLimit {
+	if m.state == core.MemoryFree && !m.isInSurge() && m.countedLive()+m.added > m.hardLimit {
 		m.state, m.estimated = core.MemoryShort, true
 	}
 }
@@ -96,8 +108,12 @@ func (m *memoryMonitor) addRecordSizes(records []core.Record) {
 // garbage collection that measured it.
 func (m *memoryMonitor) recordLiveHeap(live, cycle uint64) {
 	if cycle != m.cycle { // this GC may not have seen the records since the last check
-		m.live, m.cycle, m.added, m.liveRecords = live, cycle, m.fresh, m.records.Total()
+		m.live = m.cache.measure(live)
+		m.cycle = cycle
+		m.added = m.fresh
+		m.liveRecords = m.records.Total()
 	}
+	m.cache.peak = m.cache.usage
 	m.fresh = 0
 }
 
@@ -127,6 +143,9 @@ func (m *memoryMonitor) pressureOf(live uint64) core.MemoryPressure {
 // nextState returns the state that follows before, for the current size of the live heap. To avoid flapping, the state
 // improves at once only if the heap is 10% below the limit that it had exceeded, and otherwise after memorySettleTime.
 func (m *memoryMonitor) nextState(before core.MemoryPressure, now time.Time) core.MemoryPressure {
+	if m.isInSurge() && now.Sub(m.surgeStart) < maxSurgeTime {
+		return core.MemoryFree
+	}
 	live := m.countedLive()
 	state := m.pressureOf(live)
 	switch {
@@ -190,10 +209,14 @@ func (e *engine) checkMemory() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.isRunning() {
-		m.records = e.machine.Stats().Records
+		stats := e.machine.Stats()
+		m.records = stats.Records
+		m.copying = stats.Copying
 	}
-	m.recordLiveHeap(live, cycle)
-	if m.needsForcedGC(time.Now()) {
+	e.recordMeasurement(live, cycle)
+	// A measurement from before the end of the startup cannot be compared with the size of the store.
+	isOutdated := !e.started && m.cache.usage.ResidentBytes > int64(m.softLimit/2)
+	if isOutdated || m.needsForcedGC(time.Now()) {
 		if m.idleGCs++; m.changed || m.state == core.MemoryFree {
 			m.idleGCs = 0
 		}
@@ -204,7 +227,7 @@ func (e *engine) checkMemory() {
 		end := time.Now()
 		live, cycle = m.gauge()
 		e.mu.Lock()
-		m.recordLiveHeap(live, cycle)
+		e.recordMeasurement(live, cycle)
 		m.nextGC = end.Add(max(time.Second, 50*end.Sub(begin)))
 	}
 	reported, before := m.state, m.state
@@ -220,6 +243,13 @@ func (e *engine) checkMemory() {
 	if state != reported {
 		e.stepAndFlush(core.Input{Kind: core.InputWake})
 	}
+}
+
+// recordMeasurement records the live heap, and begins or ends a surge. The caller holds the mutex.
+func (e *engine) recordMeasurement(live, cycle uint64) {
+	e.memory.recordLiveHeap(live, cycle)
+	e.memory.updateSurge(time.Now())
+	e.inSurge.Store(e.memory.isInSurge())
 }
 
 // logMemoryState logs whether the node has enough memory to accept new values. The caller holds the mutex.

@@ -13,18 +13,20 @@ import (
 
 // A change fits into memory if every member that gains data stays below its hard limit while it holds both its old and
 // its new slots, and accepts values afterwards. The estimates err on the low side, and a member without a report is
-// presumed to have enough memory, so that nothing is refused that would have fitted.
+// presumed to have enough memory, so that nothing is refused that would have fitted. A member that ejects values needs
+// memory only for the rest of its data, and for the slot that it is receiving.
 
-// memoryDemand is the memory that a member needs for data, in bytes.
+// memoryDemand is the memory and disk space that a member needs for data, in bytes.
 type memoryDemand struct {
 	address string
 	report  *memoryReport
 	peak    uint64 // during the change; it must not exceed the hard limit
 	final   uint64 // afterwards; it must not exceed the soft limit
+	disk    uint64 // in addition to what it uses now
 }
 
 // pendingKeyBytes is the memory that each key of a backup takes until the whole restore ends, even once it is imported.
-const pendingKeyBytes = 72
+const pendingKeyBytes = 36
 
 // idleHeapBytes is the least live heap of a node with peers, without its data and write buffers.
 const idleHeapBytes = 3 << 20
@@ -68,7 +70,7 @@ func (d *memoryDemand) sufficientLimit() uint64 {
 // describeShortage describes the demands that do not fit, or returns "" if all do. It names the member that needs the
 // highest limit.
 func describeShortage(demands []memoryDemand) string {
-	demands = slices.DeleteFunc(demands, func(d memoryDemand) bool { needs, _ := d.excess(d.report.Limit); return needs == 0 })
+	demands = slices.DeleteFunc(slices.Clone(demands), func(d memoryDemand) bool { needs, _ := d.excess(d.report.Limit); return needs == 0 })
 	if len(demands) == 0 {
 		return ""
 	}
@@ -79,16 +81,21 @@ func describeShortage(demands []memoryDemand) string {
 		purpose = "its old and its new data"
 	}
 	if len(demands) > 1 {
-		var rest []string
-		for i := range demands {
-			if demands[i].address != d.address {
-				rest = append(rest, demands[i].address)
-			}
-		}
-		others, whom = "; memory is also short at "+strings.Join(rest, ", "), "them"
+		others = "; memory is also short at " + addressesExcept(demands, d.address)
+		whom = "them"
 	}
 	return fmt.Sprintf("%s would need %d MiB for %s, but has room for %d MiB at its limit of %d MiB%s. Restart %s with --max-memory %dMiB",
 		d.address, needs>>20+1, purpose, has>>20, d.report.Limit>>20, others, whom, d.sufficientLimit()>>20)
+}
+
+func addressesExcept(demands []memoryDemand, except string) string {
+	var rest []string
+	for i := range demands {
+		if demands[i].address != except {
+			rest = append(rest, demands[i].address)
+		}
+	}
+	return strings.Join(rest, ", ")
 }
 
 // memorySurvey holds a configuration, and the reports of its members by address.
@@ -97,21 +104,63 @@ type memorySurvey struct {
 	reports       map[string]*memoryReport
 }
 
-// dataSizes returns the size of each slot, according to its owners.
-func (s *memorySurvey) dataSizes() *slotSizes {
-	sizes := new(slotSizes)
+// dataSizes has the size of each slot of a cluster.
+type dataSizes struct {
+	whole slotSizes // in memory, if all values are resident
+	fixed slotSizes // in memory, if as many as possible are cold
+	disk  slotSizes
+}
+
+// memoryAt returns the memory that each slot needs at a member.
+func (d *dataSizes) memoryAt(member *memoryReport) *slotSizes {
+	if member.Ejects {
+		return &d.fixed
+	}
+	return &d.whole
+}
+
+// stagingAt returns the memory that a member needs beyond memoryAt to copy slots. It can eject the values of a slot only
+// once it has received all of them.
+func (d *dataSizes) stagingAt(member *memoryReport, slots *shard.Set) (most uint64) {
+	for slot, kept := range d.memoryAt(member) {
+		if slots.Has(shard.Slot(slot)) && d.whole[slot] > kept {
+			most = max(most, d.whole[slot]-kept)
+		}
+	}
+	return most
+}
+
+// dataSizes returns the size of each slot, according to its owners. If only owners of release 0.6.0 report a slot, all
+// of it counts as fixed.
+func (s *memorySurvey) dataSizes() *dataSizes {
+	sizes := new(dataSizes)
 	for i := range s.configuration.Shards {
 		home := &s.configuration.Shards[i]
 		for _, member := range home.Serving {
 			report := s.reports[s.configuration.Members[member].Address]
-			for slot := range shard.Slot(shard.Slots) {
-				if report != nil && home.Slots.Has(slot) {
-					sizes[slot] = max(sizes[slot], report.Data[slot])
-				}
+			if report != nil {
+				sizes.addOwner(report, &home.Slots)
 			}
 		}
 	}
+	for slot, size := range sizes.whole {
+		sizes.fixed[slot] = cmp.Or(sizes.fixed[slot], size)
+	}
 	return sizes
+}
+
+func (d *dataSizes) addOwner(report *memoryReport, slots *shard.Set) {
+	onDisk := report.dataOnDisk()
+	for slot := range shard.Slot(shard.Slots) {
+		if !slots.Has(slot) {
+			continue
+		}
+		d.whole[slot] = max(d.whole[slot], report.Data[slot])
+		d.disk[slot] = max(d.disk[slot], onDisk[slot])
+		if report.FixedData != nil {
+			d.fixed[slot] = max(d.fixed[slot], report.FixedData[slot])
+		}
+	}
 }
 
 // assignedSlots returns the slots that a member serves or is copying. It is about to drop any others.
@@ -141,8 +190,16 @@ func (s *memorySurvey) demandsOfPlan(plan *view.Plan) (demands []memoryDemand) {
 			}
 			old := s.assignedSlots(c.Members[c.MemberAt(address)].Life)
 			both := old.Union(&slots)
-			d := memoryDemand{address: address, report: report, peak: sizes.sum(&both), final: sizes.sum(&slots)}
-			before := sizes.sum(&old)
+			gained := slots.Minus(&old)
+			memory := sizes.memoryAt(report)
+			d := memoryDemand{
+				address: address,
+				report:  report,
+				peak:    memory.sum(&both) + sizes.stagingAt(report, &gained),
+				final:   memory.sum(&slots),
+				disk:    report.diskGrowth(&sizes.disk, &gained),
+			}
+			before := memory.sum(&old)
 			if d.final <= before || keepsShards && s.isAsLargeAsAnOwner(report, id) {
 				d.final = 0 // even a node that remains full is no worse off, and a full shard can still replace a replica
 			}
@@ -154,11 +211,12 @@ func (s *memorySurvey) demandsOfPlan(plan *view.Plan) (demands []memoryDemand) {
 	return demands
 }
 
-// isAsLargeAsAnOwner reports whether a member has at least the memory limit of one of the owners of a shard.
+// isAsLargeAsAnOwner reports whether a member has at least the memory limit of one of the owners of a shard, and needs no
+// more memory for the same data.
 func (s *memorySurvey) isAsLargeAsAnOwner(report *memoryReport, id shard.ID) bool {
 	return slices.ContainsFunc(s.configuration.Shard(id).Serving, func(member int) bool {
 		owner := s.reports[s.configuration.Members[member].Address]
-		return owner != nil && owner.Limit != 0 && owner.Limit <= report.Limit
+		return owner != nil && owner.Limit != 0 && owner.Limit <= report.Limit && (report.Ejects || !owner.Ejects)
 	})
 }
 
@@ -169,15 +227,19 @@ func (s *memorySurvey) demandsOfRestore() (demands []memoryDemand) {
 	after := *before
 	for _, member := range s.configuration.Members {
 		if report := s.reports[member.Address]; report != nil && report.Backup != nil {
-			after.raise(report.Backup)
+			after.whole.raise(report.Backup)
+			after.fixed.raise(cmp.Or(report.FixedBackup, report.Backup))
+			after.disk.raise(report.backupOnDisk())
 		}
 	}
 	for _, member := range s.configuration.Members {
 		report, slots := s.reports[member.Address], s.assignedSlots(member.Life)
-		if size := after.sum(&slots); report != nil && size > before.sum(&slots) {
-			size += report.BackupKeys * pendingKeyBytes
-			demands = append(demands, memoryDemand{address: member.Address, report: report, peak: size, final: size})
+		if report == nil || after.whole.sum(&slots) <= before.whole.sum(&slots) {
+			continue
 		}
+		size := after.memoryAt(report).sum(&slots) + report.BackupKeys*pendingKeyBytes
+		disk := report.diskGrowth(&after.disk, &slots)
+		demands = append(demands, memoryDemand{address: member.Address, report: report, peak: size, final: size, disk: disk})
 	}
 	return demands
 }
@@ -198,13 +260,24 @@ func (e *engine) configurationAndUpMembers() (c *view.Configuration, up []string
 	return c, up
 }
 
-// shortageOfPlan describes the members that would run out of memory in a plan. It returns "" if there are none, or if
-// the cluster would decline the change anyway.
+// shortageOfPlan returns the error message for a plan in which members would run out of memory or disk space. It returns
+// "" if there are none, or if the cluster would decline the change anyway.
 func (n *Node) shortageOfPlan(ctx context.Context, plan *view.Plan) string {
 	c, up := n.engine.configurationAndUpMembers()
 	if c == nil || plan.Result != view.Done {
 		return ""
 	}
 	survey := memorySurvey{c, n.collectMemoryReports(ctx, up)}
-	return describeShortage(survey.demandsOfPlan(plan))
+	demands := survey.demandsOfPlan(plan)
+	memory := describeShortage(demands)
+	disk := describeDiskShortage(demands)
+	const alternatives = ", delete keys, or use more shards"
+	switch {
+	case memory != "":
+		return "Not enough memory, so nothing was changed: " + memory + alternatives
+	case disk != "":
+		return "Not enough disk space, so nothing was changed: " + disk + alternatives
+	default:
+		return ""
+	}
 }

@@ -204,3 +204,46 @@ func TestRestoreChecksMemory(t *testing.T) {
 		poll.Until(t, "the restore", func() bool { return restoring.Status().ToRestore == 0 && nodes[1].Status().Keys == 16*8 })
 	})
 }
+
+// TestDemandsWithColdValues adds a replica to a shard whose values take 200 MiB in memory, and half of that on disk.
+func TestDemandsWithColdValues(t *testing.T) {
+	c := bootstrapConfig(1, "a:1")
+	c, _ = c.Apply(c.Index+1, view.Enter{Address: "b:1", Life: 77})
+	plan := c.Preview(view.Change{Kind: view.AddMembers, Addresses: []string{"b:1"}, Shard: 1}, view.Observations{})
+	spread := func(mebibytes, slots uint64) *slotSizes {
+		sizes := new(slotSizes)
+		for slot := range slots {
+			sizes[slot] = mebibytes << 20 / slots
+		}
+		return sizes
+	}
+	owner := func(fixed, slots uint64) *memoryReport {
+		return &memoryReport{Data: *spread(200, slots), FixedData: spread(fixed, slots), Disk: &diskReport{Used: 100 << 20}}
+	}
+	ejecting := func(room uint64) *memoryReport {
+		room <<= 20
+		return &memoryReport{Limit: limitFor(20), Ejects: true, Disk: &diskReport{Room: &room}}
+	}
+	limitedOwner := owner(5, 1024)
+	limitedOwner.Limit = limitFor(190)
+	limitedOwner.Ejects = true
+	for name, test := range map[string]struct {
+		owner, added *memoryReport
+		want         string
+	}{
+		"the keys fit":             {owner(5, 1024), ejecting(101), `^$`},
+		"the keys do not fit":      {owner(30, 1024), ejecting(101), `need 35 MiB for its data`},
+		"a slot does not fit":      {owner(5, 8), ejecting(101), `need 35 MiB for its old and its new data`},
+		"the disk is too small":    {owner(5, 1024), ejecting(99), `^b:1 would need 101 MiB of disk space .* room for 99 MiB`},
+		"the replica is in memory": {limitedOwner, &memoryReport{Limit: limitFor(190), Volatile: true}, `need 204 MiB for its data`},
+		"the replica runs 0.6.0":   {owner(5, 1024), &memoryReport{Limit: limitFor(20)}, `need 205 MiB for its data`},
+		"the owner runs 0.6.0":     {&memoryReport{Data: *spread(200, 1024)}, ejecting(1), `need 205 MiB for its data.*MiB$`},
+	} {
+		survey := memorySurvey{c, map[string]*memoryReport{"a:1": test.owner, "b:1": test.added}}
+		demands := survey.demandsOfPlan(&plan)
+		got := describeShortage(demands) + describeDiskShortage(demands)
+		if !regexp.MustCompile(test.want).MatchString(got) {
+			t.Errorf("%s: got %q, want %s", name, got, test.want)
+		}
+	}
+}

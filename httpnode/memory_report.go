@@ -14,15 +14,21 @@ import (
 // default failure timeout, so that the wait does not change which members count as up.
 const memoryQueryTimeout = time.Second
 
-// memoryReport is the response to a peer's query: a member's memory limit, and the size of its data. Members request
+// memoryReport is the response to a peer's query: a member's capacity, and the size of its data. Members request
 // it only before a change of members or shards, or a restore.
 type memoryReport struct {
 	Limit    uint64    `json:"limit"` // Config.MaxMemory
 	Volatile bool      `json:"in-memory"`
-	Data     slotSizes `json:"data"`
+	Data     slotSizes `json:"data"` // as if all values were resident
 
 	Backup     *slotSizes `json:"backup,omitempty"` // the backup that the member is restoring
 	BackupKeys uint64     `json:"backup-keys,omitempty"`
+
+	// Release 0.6.0 omits the following fields.
+	Ejects      bool        `json:"ejects,omitempty"`
+	FixedData   *slotSizes  `json:"fixed-data,omitempty"`   // the part of Data that no node can eject
+	FixedBackup *slotSizes  `json:"fixed-backup,omitempty"` // the same for Backup
+	Disk        *diskReport `json:"disk,omitempty"`
 }
 
 // slotSizes has the memory of the keys in each slot, in bytes.
@@ -44,14 +50,43 @@ func (s *slotSizes) sum(slots *shard.Set) (total uint64) {
 	return total
 }
 
+// total returns the sum of all sizes, or zero if s is nil.
+func (s *slotSizes) total() (total uint64) {
+	if s == nil {
+		return 0
+	}
+	for _, size := range s {
+		total += size
+	}
+	return total
+}
+
+// fixedSizes returns the part of data, the machine's SlotBytes, that cannot be ejected.
+func fixedSizes(m stateMachine, data slotSizes) *slotSizes {
+	for slot := range shard.Slot(shard.Slots) {
+		usage := m.SlotUsage(slot)
+		if usage.ResidentBytes+usage.ColdBytes > 0 {
+			data[slot] = min(data[slot], uint64(usage.FixedBytes))
+		}
+	}
+	return &data
+}
+
 // ownMemoryReport returns nil if the machine is not running.
 func (n *Node) ownMemoryReport() (report *memoryReport) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		report = &memoryReport{Limit: n.config.MaxMemory, Volatile: n.config.Machine.Volatile, Data: m.SlotBytes()}
-		if restore := &n.engine.restore; m.Stats().ToRestore > 0 {
-			report.Backup, report.BackupKeys = restore.backup, restore.keys
+		report.Ejects = n.config.Machine.StoreBytes > 0 && !report.Volatile
+		report.FixedData = fixedSizes(m, report.Data)
+		if m.Stats().ToRestore > 0 {
+			report.Backup = n.engine.restore.backup
+			report.FixedBackup = n.engine.restore.fixed
+			report.BackupKeys = n.engine.restore.keys
 		}
 	})
+	if report != nil {
+		report.Disk = n.ownDiskReport()
+	}
 	return report
 }
 

@@ -25,6 +25,7 @@ func (m metricsCollector) Collect(out chan<- prometheus.Metric) {
 	sendCounter(out, "log_lines_lost_total", logbuf.DroppedLines(m.node.logger), "Log lines that were dropped because they could not be written.")
 	m.collectRequestMetrics(out)
 	m.collectMachineMetrics(out, &s)
+	m.collectColdValueMetrics(out, &s)
 	m.collectMemberMetrics(out, &s)
 	m.collectNetworkMetrics(out)
 	collectProblemMetrics(out, s.problems)
@@ -184,7 +185,8 @@ func (m metricsCollector) collectMachineMetrics(out metricSink, s *statsSnapshot
 	sendGauge(out, "disk_least_bytes", s.space.minFree, "Free space below which the node rejects new values; 0 for an in-memory node.")
 	sendGauge(out, "recording", boolToInt(s.recorded), "1 while the node records its inputs, else 0.")
 	sendGauge(out, "memory_full", boolToInt(s.memory.state != core.MemoryFree), "1 while the node rejects new values because its memory is full, else 0.")
-	sendGauge(out, "memory_live_bytes", s.memory.live, "Live memory of the process as of the last garbage collection; 0 without a memory limit.")
+	sendGauge(out, "memory_live_bytes", s.memory.live,
+		"Live memory as of the last garbage collection, without the values that can be ejected; 0 without a memory limit.")
 	sendGauge(out, "memory_most_bytes", s.memory.softLimit, "Live memory above which the node rejects new values; 0 without a memory limit.")
 	sendGauge(out, "idempotency_record_bytes", s.Records.Total(), "Approximate memory of the idempotency records.")
 	sendGauge(out, "idempotency_budget_bytes", s.memory.recordBudget(), "Memory that idempotency records may use, of which a third is only for streams; 0 without a memory limit.")
@@ -194,6 +196,14 @@ func (m metricsCollector) collectMachineMetrics(out metricSink, s *statsSnapshot
 	for probe, count := range s.probes {
 		sendCounter(out, "situations_total", count, "Rare events in the state machine (coverage probes), by name.", "name", string(probe))
 	}
+}
+
+func (m metricsCollector) collectColdValueMetrics(out metricSink, s *statsSnapshot) {
+	sendGauge(out, "resident_value_bytes", s.Usage.ResidentBytes, "Size of the values in memory that are of a kind that can be ejected.")
+	sendGauge(out, "cold_values", s.Usage.ColdValues, "Values that are only on disk.")
+	sendGauge(out, "cold_value_bytes", s.Usage.ColdBytes, "Size of the values that are only on disk.")
+	sendCounter(out, "load_failures_total", s.failedLoads, "Loads of cold values in which a read of the disk has failed.")
+	sendHistogram(out, "load_duration_seconds", &m.node.engine.loadTimes, "Time to read the cold values of one load from the disk.")
 }
 
 func (m metricsCollector) collectMemberMetrics(out metricSink, s *statsSnapshot) {

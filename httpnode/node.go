@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"runtime"
@@ -70,10 +71,16 @@ func New(config Config) (*Node, error) {
 	n.placement = &placementMonitor{logger: n.logger, address: n.Address(), location: config.Machine.Location, leaderRegion: config.Machine.LeaderRegion}
 	n.connectEngineAndTransport()
 	n.engine.address, n.engine.memory = config.Machine.Address, newMemoryMonitor(config.MaxMemory)
+	if config.MaxMemory > 0 && config.Machine.StoreBytes > 0 {
+		n.engine.memory.ejects = true
+		n.engine.backlog.limit = int(config.capToFractionOfMaxMemory(math.MaxInt32)) / 2
+		n.transport.MaxBatchBytes = int(config.capToFractionOfMaxMemory(math.MaxInt32))
+	}
 	n.clients = &clientAPI{address: n.config.Machine.Address, engine: n.engine, stats: &n.engine.requests, shortageOfPlan: n.shortageOfPlan}
 	n.clients.setLimits(&config)
 	n.clients.prioritize(n.isOperator)
-	n.handler = n.trackRequests(n.clients.reserveMemoryForHeaders(n.newRouter(n.routes(n.clients))))
+	n.handler = n.engine.delayUploadsInSurge(n.newRouter(n.routes(n.clients)))
+	n.handler = n.trackRequests(n.clients.reserveMemoryForHeaders(n.handler))
 	n.handler = n.requirePeerAuthAndTLS(n.restrictSpareConnections(n.handler))
 	n.handler = n.engine.rejectOtherClusters(n.handler)
 	n.start = n.bootMachine
@@ -99,7 +106,10 @@ func (n *Node) Start() error {
 func (n *Node) bootMachine() error {
 	begin := time.Now()
 	if log, ok := n.config.Log.(checkedLog); ok {
-		log.RepairFrom(n.engine.scanRecords)
+		log.RepairFrom(repairSource{n.engine})
+	}
+	if log, ok := n.config.Log.(coldStartLog); ok {
+		log.LimitResident(n.config.Machine.StoreBytes)
 	}
 	records, position, err := n.config.Log.Restore()
 	if err != nil {
@@ -123,7 +133,7 @@ func (n *Node) bootMachine() error {
 	if err != nil {
 		return fmt.Errorf("httpnode: cannot start the state machine: %w", err)
 	}
-	restore := newRestoreCheck(machine.PendingImports, time.Now())
+	restore := newRestoreCheck(machine.PendingImportSizes, time.Now())
 	n.engine.restore = restore
 	n.engine.start(machine, position)
 	if restore.keys > 0 {

@@ -1758,13 +1758,14 @@ components:
         disk:
           type: object
           description: The check of the node's files; absent for a node in memory.
-          required: [checking, bytes, damaged, repaired, error]
+          required: [checking, bytes, damaged, repaired, error, unreadable]
           properties:
             checking: {type: boolean, description: True until a requested check and its repairs have ended.}
             bytes: {type: integer, description: Bytes read or rewritten since the node started.}
             damaged: {type: array, items: {type: string}, description: The files that are not repaired yet.}
             repaired: {type: array, items: {type: string}, description: The last 100 files repaired since the previous POST.}
             error: {type: string, description: Why the last check or repair failed; empty if it did not.}
+            unreadable: {type: integer, description: The number of keys whose values the disk cannot deliver.}
     Status:
       type: object
       required: [message, address, serving, members]
@@ -1835,8 +1836,11 @@ components:
         disk-least-bytes: {type: integer, description: The free space required for writing.}
         slowest-sync-seconds: {type: number, description: The longest sync of the last 10 s. Zero if there was none.}
         memory-full: {type: boolean}
-        memory-live-bytes: {type: integer}
+        memory-live-bytes: {type: integer, description: "The live memory, without the values that can be ejected."}
         memory-most-bytes: {type: integer, description: The live memory above which the node rejects values.}
+        resident-value-bytes: {type: integer, description: The size of the values in memory that are of an ejectable kind.}
+        cold-values: {type: integer, description: The number of values that are only on disk.}
+        cold-value-bytes: {type: integer, description: Their size.}
         idempotency-record-bytes: {type: integer, description: The approximate memory of the idempotency records.}
         idempotency-budget-bytes: {type: integer, description: The memory that they may use now; 0 without a limit.}
         clock-lead-seconds: {type: integer, description: How far the newest write is ahead of the node's clock.}
@@ -1852,7 +1856,7 @@ components:
           type: string
           description: >-
             One of one-way-link, broken-link, lossy-link, slow-disk, no-quorum, failing-commands, lag,
-            replicas-differed, disk-damaged, volume-missing, volume-outdated, second-cluster,
+            replicas-differed, disk-damaged, unreadable-keys, volume-missing, volume-outdated, second-cluster,
             tombstones-blocked, replacement-blocked, removal-blocked, missing-replica, restore-too-large, restore-incomplete,
             data-set-aside, data-lost, disk-full, memory-full, records-full, directory-removed, clone, wrong-clock, clock-lead,
             misspelled-location, certificate-expiry, bad-credentials and security-downgrade. Later releases may add kinds.

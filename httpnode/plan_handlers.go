@@ -133,7 +133,7 @@ func (a *clientAPI) checkLimits(ctx context.Context, change view.Change, plan *v
 			"and another one could make tokens too long for a cookie; start or delete any members that are down, and try again"
 	}
 	if shortage := a.shortageOfPlan(ctx, plan); shortage != "" {
-		return http.StatusBadRequest, "Not enough memory, so nothing was changed: " + shortage + ", delete keys, or use more shards"
+		return http.StatusBadRequest, shortage
 	}
 	return 0, ""
 }

@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,6 +21,7 @@ import (
 	apitest "github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
 	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -134,26 +134,16 @@ func TestPowerCuts(t *testing.T) {
 	defer patient.CloseIdleConnections()
 	defer hasty.CloseIdleConnections()
 	counter, minWrites := &writeCounter{RoundTripper: hasty}, 10**cuts
-	ledgers, acknowledged := make([]*apitest.WriteTracker, sessions), make([]int, sessions)
-	var running sync.WaitGroup
-	stop := make(chan struct{})
-	end := sync.OnceFunc(func() {
-		close(stop)
-		running.Wait()
-	})
-	defer end()
+	ledgers := make([]*load.Tracker, sessions)
+	clients := load.For(t)
+	defer clients.Stop()
 	for i := range ledgers {
 		padding := 0
 		if i == 0 {
 			padding = 100_000 // so that Pebble has something to compact
 		}
-		ledgers[i] = apitest.NewWriteTracker(i, padding)
-		running.Go(func() {
-			var err error
-			if acknowledged[i], err = ledgers[i].RunRandomRequests(apitest.NewClient(context.Background(), counter), urls, stop); err != nil {
-				t.Error(err)
-			}
-		})
+		ledgers[i] = load.NewTracker(i, padding)
+		ledgers[i].Start(clients, apitest.NewClient(context.Background(), counter), urls)
 	}
 	done := 0
 	// A slow machine needs more rounds for enough writes. The margin is for responses that a cut truncates.
@@ -168,13 +158,13 @@ func TestPowerCuts(t *testing.T) {
 		<-time.After(time.Duration(random.IntN(500)) * time.Millisecond)
 	}
 	cluster.WaitReady()
-	end()
+	clients.Stop()
 	total := 0
-	for i, l := range ledgers {
+	for _, l := range ledgers {
 		if err := l.VerifyAllKeys(apitest.NewClient(context.Background(), patient), urls); err != nil {
 			t.Error(err)
 		}
-		total += acknowledged[i]
+		total += l.Acknowledged()
 	}
 	t.Logf("%d writes acknowledged, %d cuts", total, done)
 	if total < minWrites {

@@ -25,7 +25,7 @@ var problemKinds = []core.ProblemKind{
 	problemDiskFull, problemDiskDamaged, problemMemoryFull, problemDirectoryRemoved, problemDataLost, core.ProblemReplicasDiffered,
 	problemWrongClock, problemClockLead, problemMisspelledLocation, problemCertificateExpiry, problemBadCredentials, problemClone,
 	problemSecurityDowngrade, core.ProblemVolumeMissing, core.ProblemVolumeOutdated, core.ProblemSecondCluster, problemRecordsFull,
-	core.ProblemRemovalBlocked,
+	core.ProblemRemovalBlocked, core.ProblemUnreadableKeys,
 }
 
 // The kinds of problem of a node that rejects new values.

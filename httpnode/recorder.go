@@ -81,6 +81,14 @@ func (n *Node) startRecording(records []core.Record, position core.Position) err
 	return nil
 }
 
+// recordInput adds the state machine's next input to the recording. It may change the input.
+func (e *engine) recordInput(input *core.Input) {
+	if e.recording.Redacts() {
+		*input = e.machine.PrepareRedaction(*input)
+	}
+	e.recording.RecordInput(input)
+}
+
 // recordOutput adds the state machine's latest output to the recording. If the recording fails, it ends and the node
 // keeps running.
 func (e *engine) recordOutput() {

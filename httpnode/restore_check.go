@@ -10,12 +10,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 )
 
 // A restore that ran out of memory would leave the cluster with a part of the backup, and rejecting all values. So the
 // machine holds its imports until this node has found that they fit.
 
-// problemRestoreTooLarge is the kind of problem of a node that holds its imports for lack of memory.
+// problemRestoreTooLarge is the kind of problem of a node that holds its imports for lack of memory or disk space.
 const problemRestoreTooLarge core.ProblemKind = "restore-too-large"
 
 // Intervals at which a restoring node checks whether it has joined a cluster, and whether the members have more memory.
@@ -27,7 +28,8 @@ const (
 // restoreCheck is the state of the check.
 type restoreCheck struct {
 	backup   *slotSizes // the stored size of the imports that were pending at startup; immutable
-	keys     uint64     // their number
+	fixed    *slotSizes // the part of backup that no node can eject; immutable
+	keys     uint64     // the number of those imports
 	shortage string     // why the imports are held; "" if they are not, or if that is not yet known
 
 	reports map[string]*memoryReport // those that showed the shortage
@@ -40,17 +42,24 @@ const (
 )
 
 // newRestoreCheck measures the pending imports. A key counts once, although the backups of several replicas repeat it.
-func newRestoreCheck(imports iter.Seq[*core.BackupEntry], now time.Time) restoreCheck {
-	c := restoreCheck{backup: new(slotSizes)}
+func newRestoreCheck(imports iter.Seq2[*core.BackupEntry, int], now time.Time) restoreCheck {
+	c := restoreCheck{backup: new(slotSizes), fixed: new(slotSizes)}
 	seed, seen, rounded := maphash.MakeSeed(), map[uint64]struct{}{}, allocationSizes{}
-	for e := range imports {
+	for e, size := range imports {
 		c.keys++
 		hash := maphash.String(seed, e.Key)
 		if _, repeated := seen[hash]; repeated || e.TTL != 0 && e.Time <= hlc.At(now.UnixMilli()-1000*int64(e.TTL)) {
 			continue
 		}
 		seen[hash] = struct{}{}
-		c.backup[shard.SlotOf(e.Key)] += entryBytes + rounded.of(len(e.Key)+len(e.Value)+versionBytes)
+		kept := len(e.Value) // zero if it is cold already
+		imported := store.Version{Key: e.Key, Value: e.Value}
+		if imported.CanEject(store.DefaultMinColdBytes) {
+			kept = 0
+		}
+		slot := shard.SlotOf(e.Key)
+		c.backup[slot] += entryBytes + rounded.of(len(e.Key)+size+versionBytes)
+		c.fixed[slot] += entryBytes + rounded.of(len(e.Key)+kept+versionBytes)
 	}
 	return c
 }
@@ -95,16 +104,29 @@ func (e *engine) concludeRestoreCheck(survey *memorySurvey) bool {
 			survey.reports[address] = report
 		}
 	}
-	shortage := describeShortage(survey.demandsOfRestore())
+	shortage := shortageOfRestore(survey.demandsOfRestore())
 	if shortage == "" {
 		c.shortage, c.reports = "", nil
 		e.stepAndFlush(core.Input{Kind: core.InputStartImports})
 		return true
 	}
-	shortage = "the restore waits, because it does not fit into memory: " + shortage + ", or use more shards"
 	if c.shortage == "" {
 		e.logger.Error(shortage)
 	}
 	c.shortage, c.reports = shortage, survey.reports
 	return false
+}
+
+// shortageOfRestore returns the text of problemRestoreTooLarge, or "" if the demands fit.
+func shortageOfRestore(demands []memoryDemand) string {
+	memory := describeShortage(demands)
+	disk := describeDiskShortage(demands)
+	switch {
+	case memory != "":
+		return "the restore waits, because it does not fit into memory: " + memory + ", or use more shards"
+	case disk != "":
+		return "the restore waits, because it does not fit on disk: " + disk + ", or use more shards"
+	default:
+		return ""
+	}
 }

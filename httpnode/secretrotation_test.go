@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -9,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
 	"github.com/sequitur-kv/sequitur/internal/test/inproc"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
@@ -38,7 +39,8 @@ func TestRollingSecretRotation(t *testing.T) {
 			Doors:   Security{SecretFile: writeTestFile(t, dir, file(at.Index), []byte("open"))},
 		}), nil
 	}).Nodes()
-	load := startLoad(t, nodes)
+	background := load.For(t)
+	clients := startClients(t, background, nodes)
 	first, second := auth.NewSecret(), auth.NewSecret()
 	for turn, words := range []string{"open " + first, first, first + " " + second, second} {
 		for i := range nodes {
@@ -46,13 +48,13 @@ func TestRollingSecretRotation(t *testing.T) {
 			poll.Until(t, "the file to be read", func() bool {
 				return strings.Count(logged.String(), "security configuration reloaded") == turn*len(nodes)+i+1
 			})
-			load.waitForMore(t)
+			load.Await(t, 100/len(clients)+1, clients...)
 		}
 	}
 	old := dialer.connections()
 	poll.Until(t, "every connection to be replaced", func() bool { return len(old) > 0 && !slices.ContainsFunc(old, isOpen) })
-	load.waitForMore(t)
-	load.stop()
+	load.Await(t, 100/len(clients)+1, clients...)
+	background.Stop()
 	if text := logged.String(); strings.Contains(text, "rejects") || strings.Contains(text, "peer authentication failed") || strings.Contains(text, "is down") {
 		t.Errorf("the log says\n%s", text)
 	}
@@ -83,47 +85,24 @@ func (d *recordingDialer) connections() []*net.TCPConn {
 // isOpen reports whether this end of conn is still open, by setting an option to its default.
 func isOpen(conn *net.TCPConn) bool { return conn.SetNoDelay(true) == nil }
 
-// clientLoad is background client traffic in which every request must succeed.
-type clientLoad struct {
-	done atomic.Int64
-	stop func()
-}
-
-func startLoad(t *testing.T, nodes []*Node) *clientLoad {
-	l := new(clientLoad)
-	ctx, cancel := context.WithCancel(context.Background())
-	var clients sync.WaitGroup
-	l.stop = func() {
-		cancel()
-		clients.Wait()
-	}
-	t.Cleanup(l.stop)
+// startClients starts a client for each node. Every request must succeed.
+func startClients(t *testing.T, group *load.Group, nodes []*Node) (clients []*load.Client) {
 	for i, n := range nodes {
 		client := &http.Client{Transport: &http.Transport{}, Timeout: 40 * time.Second}
-		clients.Go(func() {
-			defer client.CloseIdleConnections()
-			for k := 0; ctx.Err() == nil; k++ {
-				method, path := http.MethodPut, keyPathPrefix+"load-"+string(rune('a'+(k+i)%26))
-				if k%3 == 0 {
-					path += "?w=majority"
-				} else if k%3 == 1 && k > 100 {
-					method = http.MethodGet
-				}
-				if status, err := httpStatus(client, method, "http://"+n.Address()+path, `{"value":1}`, ""); err != nil || status/100 != 2 {
-					t.Errorf("%s %s at %s: %d, %v", method, path, n.Address(), status, err)
-					return
-				}
-				l.done.Add(1)
-				time.Sleep(10 * time.Millisecond)
+		t.Cleanup(client.CloseIdleConnections)
+		clients = append(clients, group.Repeat(10*time.Millisecond, func(k int) error {
+			method, path := http.MethodPut, keyPathPrefix+"load-"+string(rune('a'+(k+i)%26))
+			if k%3 == 0 {
+				path += "?w=majority"
+			} else if k%3 == 1 && k > 100 {
+				method = http.MethodGet
 			}
-		})
+			status, err := httpStatus(client, method, "http://"+n.Address()+path, `{"value":1}`, "")
+			if err == nil && status/100 != 2 {
+				return fmt.Errorf("%s %s at %s: status %d", method, path, n.Address(), status)
+			}
+			return err
+		}))
 	}
-	return l
-}
-
-// waitForMore waits until more requests have completed.
-func (l *clientLoad) waitForMore(t *testing.T) {
-	t.Helper()
-	before := l.done.Load()
-	poll.Until(t, "more requests", func() bool { return l.done.Load() > before+100 })
+	return clients
 }

@@ -106,6 +106,8 @@ type engineStats struct {
 	probes    map[core.Probe]uint64 // has an entry for every probe from the start
 	forwarded uint64                // requests forwarded to an owner of their key, including retries
 	proxied   uint64                // reads waiting for dependencies that were also sent to another replica
+
+	failedLoads uint64 // loads in which the log has returned an error
 }
 
 // newEngineStats returns stats with a zero counter for each coverage probe, which is a rare event that the state

@@ -78,8 +78,12 @@ type Status struct {
 	SlowestSync float64 `json:"slowest-sync-seconds"` // the longest sync of the last 10 s; 0 if there was none
 
 	Short bool   `json:"memory-full"`       // client values are rejected; reads and deletions work
-	Live  uint64 `json:"memory-live-bytes"` // live heap at the last check; 0 without a limit
+	Live  uint64 `json:"memory-live-bytes"` // live heap at the last check, less ejectable values; 0 without a limit
 	Most  uint64 `json:"memory-most-bytes"` // live heap above which values are rejected; 0 without a limit
+
+	ResidentValueBytes int64 `json:"resident-value-bytes"` // size of the values in memory that are of an ejectable kind
+	ColdValues         int64 `json:"cold-values"`          // values that are only on disk
+	ColdValueBytes     int64 `json:"cold-value-bytes"`     // their size
 
 	RecordBytes  uint64 `json:"idempotency-record-bytes"` // approximate memory of the idempotency records
 	RecordBudget uint64 `json:"idempotency-budget-bytes"` // the memory that they may use now; 0 without a limit
@@ -136,6 +140,7 @@ func (n *Node) statusOf(s *statsSnapshot) Status {
 		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
 		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.isFull(), Free: s.space.free, Least: s.space.minFree,
 		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
+		ResidentValueBytes: s.Usage.ResidentBytes, ColdValues: s.Usage.ColdValues, ColdValueBytes: s.Usage.ColdBytes,
 		RecordBytes: s.Records.Total(), RecordBudget: s.memory.recordBudget(),
 		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{},
 		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),

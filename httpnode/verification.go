@@ -43,6 +43,9 @@ func (a *clientAPI) serveVerification(w http.ResponseWriter, r *http.Request, _ 
 		Repaired: v.Repaired, Unreviewed: v.Unreviewed, Keys: append([]string{}, v.Keys...),
 	}
 	status.Disk = a.engine.diskCheck(r.Method == http.MethodPost)
+	if status.Disk != nil { // read second, so that it includes the losses of a repair that has just ended
+		status.Disk.Unreadable = a.engine.snapshotStats().Unreadable
+	}
 	for _, s := range v.Siblings {
 		status.Replicas = append(status.Replicas, ReplicaProgress(s))
 	}

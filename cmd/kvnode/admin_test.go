@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -127,88 +128,53 @@ func (c *cluster) wantShards(t *testing.T, nodes []int, shards int) (members [][
 	return members
 }
 
-// load is a set of clients that continuously write and read their own keys, each with its own token, at changing
-// nodes. Every request must succeed, and every read must return the client's last write.
-type load struct {
-	c       *cluster
-	name    string      // prefix of its keys
-	lossy   bool        // a node will be killed, so retry writes with an unknown outcome
+// sessions are clients that continuously write and read their own keys at changing nodes.
+type sessions struct {
+	group   *load.Group
+	clients [4]*load.Client
 	slow    atomic.Bool // pause between requests
-	nodes   []int
-	stop    chan struct{}
-	clients sync.WaitGroup
-
-	mu   sync.Mutex
-	sent int
-	keys int
 }
 
 const loadKeys = 8 // per client
 
-func (c *cluster) load(t *testing.T, name string, lossy bool, nodes ...int) *load {
-	const clients = 4
-	l := &load{c: c, name: name, lossy: lossy, nodes: nodes, stop: make(chan struct{})}
-	for client := range clients {
-		l.clients.Go(func() { l.run(t, client) })
+// load starts sessions whose keys begin with name. lossy means that a node will be killed.
+func (c *cluster) load(t *testing.T, name string, lossy bool, nodes ...int) *sessions {
+	var urls []string
+	for _, node := range nodes {
+		urls = append(urls, c.url(node))
 	}
-	t.Cleanup(func() { l.end(t) })
-	return l
-}
-
-func (l *load) run(t *testing.T, client int) {
-	token := ""
-	for n := 0; ; n++ {
-		select {
-		case <-l.stop:
-			return
-		default:
-		}
-		if l.slow.Load() {
-			time.Sleep(20 * time.Millisecond)
-		}
-		path := fmt.Sprintf("%s%s-%d-%d", keysPath, l.name, client, n%loadKeys)
-		node := l.nodes[(n+client)%len(l.nodes)]
-		begin := time.Now()
-		put, err := l.c.try(node, "PUT", path, fmt.Sprintf(`{"value":%d,"causal-metadata":"%s"}`, n, token))
-		if l.lossy && err == nil && put.Status == 503 && put.Members["error"] == "Outcome unknown: the write may have taken effect" {
-			n--
-			continue
-		}
-		if err != nil || n < loadKeys && put.Status != 201 && !l.lossy || n >= loadKeys && put.Status != 200 {
-			t.Errorf("PUT %s at node %d after %v: %v %v", path, node+1, time.Since(begin), put, err)
-			return
-		}
-		token = put.Token()
-		node = l.nodes[(n*3+client)%len(l.nodes)]
-		begin = time.Now()
-		got, err := l.c.try(node, "GET", path, "", api.TokenHeader, token)
-		if err != nil || got.Status != 200 || got.Members["value"] != float64(n) {
-			t.Errorf("GET %s at node %d after %v: %v %v, want %d", path, node+1, time.Since(begin), got, err, n)
-			return
-		}
-		token = got.Token()
-		l.mu.Lock()
-		l.sent += 2
-		if n < loadKeys {
-			l.keys++
-		}
-		l.mu.Unlock()
+	s := &sessions{group: load.For(t)}
+	for i := range s.clients {
+		session := load.Session{Send: load.Rotate(c.client, urls, i), RetryUnknowns: lossy}
+		s.clients[i] = s.group.Repeat(0, func(n int) error {
+			if s.slow.Load() {
+				time.Sleep(20 * time.Millisecond)
+			}
+			key := fmt.Sprintf("%s-%d-%d", name, i, n%loadKeys)
+			switch {
+			case n >= loadKeys:
+				return session.WriteAndRead(key, n, 200)
+			case lossy:
+				return session.WriteAndRead(key, n, 200, 201)
+			default:
+				return session.WriteAndRead(key, n, 201)
+			}
+		})
 	}
+	return s
 }
 
 // end stops the clients and returns the number of keys that they created.
-func (l *load) end(t *testing.T) (keys int) {
+func (s *sessions) end(t *testing.T) (keys int) {
 	t.Helper()
-	l.mu.Lock()
-	running := l.stop != nil
-	l.mu.Unlock()
-	if running {
-		close(l.stop)
-		l.clients.Wait()
-		l.stop = nil
-		t.Logf("%d requests meanwhile, all answered", l.sent)
+	s.group.Stop()
+	requests := 0
+	for _, client := range s.clients {
+		requests += 2 * client.Completed()
+		keys += min(loadKeys, client.Completed())
 	}
-	return l.keys
+	t.Logf("%d requests meanwhile", requests)
+	return keys
 }
 
 // TestReshard adds a seventh node to a store, and changes the number of shards under load.

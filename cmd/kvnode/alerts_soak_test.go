@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
@@ -121,41 +122,21 @@ func startSoakLoad(t *testing.T, c *cluster) (stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	running, cancel := context.WithCancel(t.Context())
-	var clients sync.WaitGroup
-	repeat := func(what string, period time.Duration, operation func(n int) error) {
-		n, failed := 0, 0
-		for pace := time.Tick(period); running.Err() == nil; n++ {
-			if err := operation(n); err != nil {
-				if failed++; failed <= 10 {
-					t.Errorf("%s, number %d: %v", what, n+1, err)
-				}
-			}
-			select {
-			case <-pace:
-			case <-running.Done():
-			}
-		}
-		t.Logf("%d %s, %d failed", n, what, failed)
-	}
-	clients.Go(func() {
-		repeat("rounds of requests", time.Second, func(n int) error { return soakRound(t.Context(), store, n) })
-	})
+	clients := load.For(t)
+	rounds := clients.Repeat(time.Second, func(n int) error { return soakRound(t.Context(), store, n) })
 	path := filepath.Join(t.TempDir(), "backup")
-	clients.Go(func() {
-		repeat("backups", *soakDuration/8, func(n int) error {
-			code, _, stderr := execute(t.Context(), nil, "backup", "--cluster", c.Addresses[n%len(c.Addresses)], path, "--overwrite")
-			if code != exitOK {
-				return fmt.Errorf("exit code %d: %s", code, stderr)
-			}
-			return nil
-		})
+	backups := clients.Repeat(*soakDuration/8, func(n int) error {
+		code, _, stderr := execute(t.Context(), nil, "backup", "--cluster", c.Addresses[n%len(c.Addresses)], path, "--overwrite")
+		if code != exitOK {
+			return fmt.Errorf("backup %d exits with %d: %s", n+1, code, stderr)
+		}
+		return nil
 	})
-	clients.Go(func() { watchSoak(running, t, store) })
+	clients.Go(func(running context.Context) { watchSoak(running, t, store) })
 	return sync.OnceFunc(func() {
-		cancel()
-		clients.Wait()
+		clients.Stop()
 		store.Close()
+		t.Logf("%d rounds of requests and %d backups succeeded", rounds.Completed(), backups.Completed())
 	})
 }
 

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
@@ -274,24 +274,20 @@ func TestAlertsAreQuietUnderLoad(t *testing.T) {
 	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2", "MAX_MEMORY=256MiB", "REPLACE_AFTER=10m", "REGION=eu", "LEADER_REGION=eu",
 		"TLS_CERT="+certs+"/tls.crt", "TLS_KEY="+certs+"/tls.key", "TLS_CA="+certs+"/ca.crt", "TLS_OPTIONAL=true")
 	wantStatus(t, c.Addresses[0], exitOK)
-	var writers sync.WaitGroup
-	var done atomic.Bool
+	writers := load.For(t)
 	var succeeded atomic.Int64
-	defer writers.Wait()
-	defer done.Store(true)
 	for node := range c.Addresses {
-		writers.Go(func() {
-			for i := 0; !done.Load(); i++ {
-				key := fmt.Sprint(keysPath, i%97)
-				request := [][3]string{
-					{"PUT", key, `{"value":1,"ttl":1}`}, {"PUT", key + "?quorum=true", `{"value":2}`}, {"GET", key, ""}, {"DELETE", key, ""},
-					{"POST", transactionsPath, fmt.Sprintf(`{"changes":[{"key":"a%d","add":1},{"key":"b%d","add":-1}]}`, i, i)},
-				}[i%5]
-				if r, err := c.try(node, request[0], request[1], request[2]); err == nil && r.Status/100 == 2 {
-					succeeded.Add(1)
-				}
-				time.Sleep(2 * time.Millisecond)
+		writers.Repeat(0, func(i int) error {
+			key := fmt.Sprint(keysPath, i%97)
+			request := [][3]string{
+				{"PUT", key, `{"value":1,"ttl":1}`}, {"PUT", key + "?quorum=true", `{"value":2}`}, {"GET", key, ""}, {"DELETE", key, ""},
+				{"POST", transactionsPath, fmt.Sprintf(`{"changes":[{"key":"a%d","add":1},{"key":"b%d","add":-1}]}`, i, i)},
+			}[i%5]
+			if r, err := c.try(node, request[0], request[1], request[2]); err == nil && r.Status/100 == 2 {
+				succeeded.Add(1)
 			}
+			time.Sleep(2 * time.Millisecond)
+			return nil
 		})
 	}
 	poll.UntilNil(t, "three seconds without an alert", func() error {

@@ -8,13 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -27,18 +27,11 @@ func TestKills(t *testing.T) {
 	const sessions = 8
 	c := newClusterIn(t, t.TempDir(), 6, "SHARD_COUNT=2")
 	lives := c.incarnations(t)
-	ledgers := make([]*api.WriteTracker, sessions)
-	acknowledged := make([]int, sessions)
-	stop := make(chan struct{})
-	var running sync.WaitGroup
+	ledgers := make([]*load.Tracker, sessions)
+	clients := load.For(t)
 	for i := range ledgers {
-		ledgers[i] = api.NewWriteTracker(i, 0)
-		running.Go(func() {
-			var err error
-			if acknowledged[i], err = ledgers[i].RunRandomRequests(c.client, c.urls(), stop); err != nil {
-				t.Error(err)
-			}
-		})
+		ledgers[i] = load.NewTracker(i, 0)
+		ledgers[i].Start(clients, c.client, c.urls())
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	for done := 0; done < *kills; {
@@ -60,14 +53,13 @@ func TestKills(t *testing.T) {
 		time.Sleep(time.Duration(random.IntN(1000)) * time.Millisecond)
 	}
 	c.waitServing(t)
-	close(stop)
-	running.Wait()
+	clients.Stop()
 	total := 0
-	for i, l := range ledgers {
+	for _, l := range ledgers {
 		if err := l.VerifyAllKeys(c.client, c.urls()); err != nil {
 			t.Error(err)
 		}
-		total += acknowledged[i]
+		total += l.Acknowledged()
 	}
 	t.Logf("%d writes acknowledged, %d kills", total, *kills)
 	if total < *kills { // a low bar, because throughput depends on the machine

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -108,10 +107,6 @@ func newExportRequest(settings settingSource, env environment, addressOrURL, pre
 	return request, nil
 }
 
-// exportGCPercent keeps the heap close to the sorter's memory. By default it would reach anything up to twice that,
-// depending on when collections happen, and a longer export would come closer to the worst case.
-const exportGCPercent = 25
-
 // exporter holds the inputs of kvnode export.
 type exporter struct {
 	env          environment
@@ -123,9 +118,7 @@ type exporter struct {
 // run writes the selected keys and their values to w, once it has read the whole source. It then prints their number.
 func (exp *exporter) run(ctx context.Context, w io.Writer) error {
 	env := exp.env
-	if env.ownsProcess && env.getenv("GOGC") == "" {
-		debug.SetGCPercent(exportGCPercent)
-	}
+	limitGarbage(env)
 	s := &entrySorter{limit: sorterMemory}
 	defer s.close()
 	if err := exp.source(ctx, selectingSink{s, &exp.selection}); err != nil {

@@ -74,7 +74,7 @@ func runLocalCluster(cmd *cobra.Command, env environment, local localClusterOpti
 		return err
 	}
 	defer stopDebug()
-	setGCMemoryLimit(shared.MaxMemory)
+	setGCMemoryLimit(shared.MaxMemory, false)
 	store, err := newLocalCluster(*shared, addresses)
 	if err != nil {
 		return err

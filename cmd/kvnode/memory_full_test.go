@@ -15,6 +15,9 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
+// residentBody returns the body of a PUT whose value is as large as a string of n characters, and cannot be ejected.
+func residentBody(n int) string { return `{"value":["` + strings.Repeat("v", n-len("[]")) + `"]}` }
+
 // TestMaxMemory fills a node until it rejects values, kills it, and restarts it. The node must keep all data, stay
 // within its memory limit throughout, and accept values again after deletions.
 func TestMaxMemory(t *testing.T) {
@@ -22,7 +25,7 @@ func TestMaxMemory(t *testing.T) {
 	t.Parallel()
 	const writers, most = 4, 64 << 20
 	c := newClusterIn(t, t.TempDir(), 1, fmt.Sprintf("MAX_MEMORY=%d", most))
-	value := `{"value":"` + strings.Repeat("value", 60_000) + `"}`
+	value := residentBody(300_000)
 	var written [writers]int
 	var all sync.WaitGroup
 	for w := range written {
@@ -33,7 +36,8 @@ func TestMaxMemory(t *testing.T) {
 					t.Error(err)
 					return
 				case a.Status == http.StatusServiceUnavailable:
-					if text, _ := a.Members["error"].(string); !strings.HasPrefix(text, "The memory of "+c.Addresses[0]+" is full") {
+					text, _ := a.Members["error"].(string)
+					if !strings.HasPrefix(text, "The memory of "+c.Addresses[0]+" is full") || !strings.Contains(text, "arrays") {
 						t.Error(a)
 						return
 					}
@@ -83,11 +87,18 @@ func TestMaxMemory(t *testing.T) {
 	c.wantPeakMemoryWithin(t, most)
 }
 
-// wantPeakMemoryWithin checks that the peak RSS of node 0 is at most most bytes. It excludes the pages of the
+// wantPeakMemoryWithin checks that the peak RSS of each node is at most most bytes. It excludes the pages of the
 // executable, which the kernel can reclaim.
 func (c *cluster) wantPeakMemoryWithin(t *testing.T, most int) {
 	t.Helper()
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.Nodes[0].PID()))
+	for _, node := range c.Nodes {
+		wantPeakMemoryOf(t, node.PID(), most)
+	}
+}
+
+func wantPeakMemoryOf(t *testing.T, pid, most int) {
+	t.Helper()
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {
 		t.Fatal(err)
 	}

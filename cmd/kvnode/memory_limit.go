@@ -64,9 +64,14 @@ const nonRuntimeMemory = 20 << 20
 
 // setGCMemoryLimit sets the garbage collector's memory limit, unless GOMEMLIMIT has already set it. Without a limit,
 // the heap grows to twice the live data. The collector's limit is 7/8 of the process's limit, or as little as 3/4 if
-// more must be left for memory outside the Go runtime.
-func setGCMemoryLimit(limit uint64) {
-	if limit > 0 && debug.SetMemoryLimit(-1) == math.MaxInt64 {
-		debug.SetMemoryLimit(int64(limit - max(limit/8, min(limit/4, nonRuntimeMemory))))
+// more must be left for memory outside the Go runtime. With cgo, Pebble needs some more.
+func setGCMemoryLimit(limit uint64, hasDisk bool) {
+	if limit == 0 || debug.SetMemoryLimit(-1) != math.MaxInt64 {
+		return
 	}
+	outside := max(limit/8, min(limit/4, nonRuntimeMemory))
+	if hasDisk && !pebbleUsesGoHeap {
+		outside += limit / 16 // two memtables and the block cache take up to a 64th each, and malloc keeps freed memory
+	}
+	debug.SetMemoryLimit(int64(limit - outside))
 }

@@ -21,7 +21,7 @@ func TestTooLittleMemory(t *testing.T) {
 	const keys = 100
 	c, path := newClusterIn(t, t.TempDir(), 1), filepath.Join(t.TempDir(), "backup")
 	for i := range keys {
-		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"value":"`+strings.Repeat("v", 350_000)+`"}`)
+		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i), residentBody(350_000))
 	}
 	command(t, exitOK, "backup", "--cluster", c.Addresses[0], path)
 	restart := func(variables ...string) {
@@ -64,4 +64,27 @@ func TestTooLittleMemory(t *testing.T) {
 		})
 	}
 	wantAllKeys()
+}
+
+// TestRestoreBeyondMemory restores a backup that is larger than the node's memory limit.
+func TestRestoreBeyondMemory(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	const keys = 300
+	value := func(i int) string { return fmt.Sprintf(`"%d%s"`, i, strings.Repeat("v", 350_000)) }
+	c := newClusterIn(t, t.TempDir(), 1)
+	for i := range keys {
+		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"value":`+value(i)+`}`)
+	}
+	path := filepath.Join(t.TempDir(), "backup")
+	command(t, exitOK, "backup", "--cluster", c.Addresses[0], path)
+	c.Nodes[0].Kill()
+
+	c.Data = t.TempDir()
+	command(t, exitOK, "restore", "--data-dir", c.DataDir(0), "--max-memory", "64MiB", path)
+	c.start(t, 0, "MAX_MEMORY=64MiB")
+	c.waitReady(t, 0)
+	for i := range keys {
+		c.until(t, 0, fmt.Sprint(keysPath, i), func(r api.Response) bool { return strings.Contains(r.Text, value(i)) })
+	}
 }

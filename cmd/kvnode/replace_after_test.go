@@ -74,7 +74,7 @@ func TestSpareTooSmall(t *testing.T) {
 	t.Parallel()
 	d := new(drill)
 	d.begin(t, 3, "REPLACE_AFTER=1s", "MAX_MEMORY=512MiB")
-	value := `{"value":"` + strings.Repeat("v", 350_000) + `"}`
+	value := residentBody(350_000)
 	for i := range 250 {
 		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i), value)
 	}

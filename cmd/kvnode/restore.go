@@ -43,9 +43,9 @@ not ready until all keys are imported, and kvnode status shows the progress. A n
 all of a --cluster backup.
 
 To rebuild a cluster with any number of nodes and shards, start one node in that directory and the others in empty
-ones. The node holds the backup in memory until it is imported. To spread a large backup over N nodes, restore it into
-each of their directories, with --part 1/N to --part N/N. With --max-memory, restore fails if the node could
-not load its part. Before it imports anything, the node checks that the keys fit into the memory of all members.
+ones. The node holds the backup's keys in memory until they are imported. To spread very many keys over N nodes, restore
+the backup into each of their directories, with --part 1/N to --part N/N. With --max-memory, restore fails if the node
+could not load its part. Before it imports anything, the node checks that all members have enough memory and disk space.
 
 A new cluster imports and serves nothing while a part is missing, and kvnode status names that part. To serve the
 incomplete data, start any node with --accept-partial-restore and the backup id that restore prints.`,

@@ -66,6 +66,7 @@ func (w *importWriter) complete(end func(uint64) []core.Record) error {
 }
 
 func (w *importWriter) writeFile(ctx context.Context, env environment, path string) (*backupFileReport, error) {
+	limitGarbage(env)
 	sink := &restoreSink{imports: w, sorter: entrySorter{dir: w.dir, limit: sorterMemory}}
 	defer sink.sorter.close()
 	f, err := readBackup(ctx, env, path, sink)

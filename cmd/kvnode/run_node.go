@@ -34,7 +34,7 @@ func runNode(cmd *cobra.Command, env environment) error {
 		return err
 	}
 	defer logbuf.Drain(o.Logger)
-	setGCMemoryLimit(o.MaxMemory)
+	setGCMemoryLimit(o.MaxMemory, o.storage.dir != "")
 	child := env.getenv(childEnvVar) != ""
 	if !child { // the parent has warned once for all nodes
 		o.Warnings = settings.warnOfMistakes(o.Logger, os.Environ())

@@ -81,7 +81,7 @@ func drillMissingReplica(t *testing.T, d *drill) {
 func drillRemovalBlocked(t *testing.T, d *drill) {
 	d.begin(t, 3, "SHARD_REPLICAS=3")
 	for i := range 120 {
-		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"w":"all","value":"`+strings.Repeat("v", 500_000)+`"}`)
+		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i, "?w=all"), residentBody(500_000))
 	}
 	d.Addresses = append(d.Addresses, d.spare)
 	d.start(t, 3, "MAX_MEMORY=64MiB")
@@ -200,7 +200,7 @@ func drillDiskFull(t *testing.T, d *drill) {
 
 // fillCache writes 35 MB.
 func (d *drill) fillCache(t *testing.T) {
-	value := `{"value":"` + strings.Repeat("v", 350_000) + `"}`
+	value := residentBody(350_000)
 	for i := range 100 {
 		d.write(t, 0, "PUT", fmt.Sprint(keysPath, "cache/", i), value)
 	}

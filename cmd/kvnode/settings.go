@@ -72,7 +72,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"keep-deletions", &o.Machine.KeepTombstones, "keep tombstones forever in the whole cluster, so that an older backup cannot bring back deleted keys"},
 		}},
 		{"Limits", []setting{
-			{maxMemory, newByteSizeSetter(&o.MaxMemory), "limit memory to `SIZE`; near it, the node rejects new values but still reads and deletes (default the container's limit)"},
+			{maxMemory, newByteSizeSetter(&o.MaxMemory), "limit memory to `SIZE`; rarely used values then stay on disk, but keys, sets and arrays must fit (default the container's limit)"},
 			{"max-key-length", newByteSizeSetter(&o.MaxKeyLength), "maximum `SIZE` of a key after URL-decoding (default 1024, at most 8 KiB)"},
 			{"max-value-size", newByteSizeSetter(&o.MaxValueSize), "maximum `SIZE` of a value as JSON text (default 1 MiB, at most 32 MiB)"},
 			{idempotencyWindow, &o.Machine.RepeatWindow, "remember each Idempotency-Key for `DURATION`; use the same value on all nodes (at least 1m; 0 means the default, 5m)"},

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -22,6 +23,15 @@ const (
 	sortEntryOverhead = 240       // bytes of an entry besides its key and value: 80, and the copies that a growing slice leaves
 	runBufferBytes    = 768 << 10 // at most this much memory reads a run of small entries
 )
+
+// limitGarbage keeps the heap close to the sorter's memory. By default it would reach anything up to twice that,
+// depending on when collections happen, and a longer run would come closer to the worst case.
+func limitGarbage(env environment) {
+	const gcPercent = 25
+	if env.ownsProcess && env.getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent)
+	}
+}
 
 // entrySorter is an external merge sort that keeps only the last entry of each key. Its temporary file is a sequence of
 // sorted runs. Each is in the backup format, so that its checksums protect the data on the way.

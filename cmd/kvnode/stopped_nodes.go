@@ -64,6 +64,11 @@ func readStoppedNodes(ctx context.Context, env environment, dirs []string, allow
 		return nil, usagef("nothing was written, because the directories have no complete replica of shard %s; add one, or pass --%s to accept the loss",
 			words.List(missing), allowMissingShards)
 	}
+	unreadable := len(n.plan.Report.UnreadableKeys)
+	if unreadable > 0 && !allowMissing {
+		return nil, usagef("nothing was written, because the directories lack the value of %s; add another one, or pass --%s to accept the loss",
+			words.Counted(unreadable, "key"), allowMissingShards)
+	}
 	return n, nil
 }
 

@@ -23,8 +23,8 @@ func (l *upgradeLoad) startDefaultClient() {
 		l.t.Fatal(err)
 	}
 	l.t.Cleanup(store.Close)
-	ctx := context.WithoutCancel(l.ctx) // a call in flight completes when the load stops
-	l.repeat(&l.rounds, func() error { return useDefaultClient(ctx, store, l.rounds.Load()+1) })
+	ctx := context.WithoutCancel(l.t.Context()) // a call in flight completes when the load stops
+	l.rounds = l.repeat(func(n int) error { return useDefaultClient(ctx, store, int64(n)+1) })
 }
 
 // useDefaultClient makes one call of each kind. n numbers these rounds from 1.

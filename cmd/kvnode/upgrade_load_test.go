@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
@@ -22,14 +23,12 @@ const transactionsPath = "/key-value-store-keys"
 type upgradeLoad struct {
 	*mixedCluster
 	t       *testing.T
-	ctx     context.Context // canceled when the clients should start no new operation
-	stop    context.CancelFunc
-	clients sync.WaitGroup
+	clients *load.Group
 	turn    atomic.Int64 // selects the next node
 
 	pairs                    [6]accountPair
-	plain, added, conditions atomic.Int64
-	rounds                   atomic.Int64 // of the default client
+	plain, added, conditions *load.Client
+	rounds                   *load.Client // of the default client
 
 	mu      sync.Mutex
 	longest time.Duration // of the calls of retry
@@ -38,11 +37,11 @@ type upgradeLoad struct {
 // accountPair is the state of one client that makes transfers.
 type accountPair struct {
 	keys  [2]string // in shards 1 and 2
-	moved atomic.Int64
+	moved *load.Client
 }
 
 func newUpgradeLoad(t *testing.T, m *mixedCluster) *upgradeLoad {
-	l := &upgradeLoad{mixedCluster: m, t: t}
+	l := &upgradeLoad{mixedCluster: m, t: t, clients: load.For(t)}
 	for i := range l.pairs {
 		keys := &l.pairs[i].keys
 		keys[0], keys[1] = keysIn(t, m.cluster, fmt.Sprint("account-", i, "-"))
@@ -50,8 +49,6 @@ func newUpgradeLoad(t *testing.T, m *mixedCluster) *upgradeLoad {
 			m.do(t, 0, "PUT", keysPath+key+"?w=all", `"value":0,`, 200)
 		}
 	}
-	l.ctx, l.stop = context.WithCancel(t.Context())
-	t.Cleanup(l.clients.Wait)
 	return l
 }
 
@@ -87,50 +84,30 @@ func (l *upgradeLoad) measure(start time.Time) {
 	l.longest = max(l.longest, time.Since(start))
 }
 
-// repeat starts a client that calls operation until it fails, and counts the calls that succeed.
-func (l *upgradeLoad) repeat(count *atomic.Int64, operation func() error) {
-	l.clients.Go(func() {
-		for pace := time.Tick(5 * time.Millisecond); l.ctx.Err() == nil; <-pace {
-			if err := operation(); err != nil {
-				l.t.Error(err)
-				return
-			}
-			count.Add(1)
-		}
-	})
+// repeat starts a client that calls operation until it fails.
+func (l *upgradeLoad) repeat(operation func(n int) error) *load.Client {
+	return l.clients.Repeat(5*time.Millisecond, operation)
 }
 
 // startPlainClient starts a session that writes a key and reads it back, and reads the keys of the transfers.
 func (l *upgradeLoad) startPlainClient() {
-	token := ""
-	send := func(method, key, body string) (api.Response, error) {
-		a, err := l.send(method, keysPath+key, body, api.TokenHeader, token)
-		if token = a.Token(); err != nil || a.Status >= 300 {
-			return a, fmt.Errorf("plain %s of %s: %v, %w", method, key, a, err)
-		}
-		return a, nil
-	}
-	l.repeat(&l.plain, func() error {
-		n := l.plain.Load()
-		key := fmt.Sprint("plain-", n%16)
-		if _, err := send("PUT", key, fmt.Sprintf(`{"value":%d}`, n)); err != nil {
+	session := load.Session{Send: l.send}
+	l.plain = l.repeat(func(n int) error {
+		if err := session.WriteAndRead(fmt.Sprint("plain-", n%16), n, 200, 201); err != nil {
 			return err
 		}
-		if a, err := send("GET", key, ""); err != nil || a.Members["value"] != float64(n) {
-			return fmt.Errorf("%s is %v, want %d: %w", key, a, n, err)
-		}
-		_, err := send("GET", l.pairs[int(n/2)%len(l.pairs)].keys[n%2], "")
+		_, err := session.Read(l.pairs[n/2%len(l.pairs)].keys[n%2])
 		return err
 	})
 }
 
-func (l *upgradeLoad) add(n int64) api.Response {
+func (l *upgradeLoad) add(n int) api.Response {
 	return l.retry("POST", keysPath+"sum", `{"add":1}`, "Idempotency-Key", fmt.Sprint("add-", n))
 }
 
 // transfer moves 1 from the first account to the second. The order of the keys alternates, because release 0.4.0 keeps
 // the decision in the shard of the first key.
-func (l *upgradeLoad) transfer(p *accountPair, n int64) api.Response {
+func (l *upgradeLoad) transfer(p *accountPair, n int) api.Response {
 	changes := [2]string{fmt.Sprintf(`{"key":%q,"add":-1}`, p.keys[0]), fmt.Sprintf(`{"key":%q,"add":1}`, p.keys[1])}
 	return l.retry("POST", transactionsPath, fmt.Sprintf(`{"changes":[%s,%s]}`, changes[n%2], changes[1-n%2]), "Idempotency-Key", fmt.Sprint("transfer-", n))
 }
@@ -144,19 +121,19 @@ func (l *upgradeLoad) startQuorumClients() {
 		}
 		return nil
 	}
-	l.repeat(&l.added, func() error {
-		a := l.add(l.added.Load())
-		return want("addition", a, a.Members["value"] == float64(l.added.Load()+1))
+	l.added = l.repeat(func(n int) error {
+		a := l.add(n)
+		return want("addition", a, a.Members["value"] == float64(n+1))
 	})
 	for i := range l.pairs {
 		p := &l.pairs[i]
-		l.repeat(&p.moved, func() error {
-			a := l.transfer(p, p.moved.Load())
+		p.moved = l.repeat(func(n int) error {
+			a := l.transfer(p, n)
 			return want("transfer", a, a.Status == 200)
 		})
 	}
-	l.repeat(&l.conditions, func() error {
-		key := fmt.Sprint(keysPath, "once-", l.conditions.Load())
+	l.conditions = l.repeat(func(n int) error {
+		key := fmt.Sprint(keysPath, "once-", n)
 		if a := l.retry("PUT", key, `{"value":1}`, "If-None-Match", "*", "Idempotency-Key", "first"); a.Status != 201 {
 			return want("first conditional write", a, false)
 		}
@@ -168,43 +145,34 @@ func (l *upgradeLoad) startQuorumClients() {
 
 func (l *upgradeLoad) awaitQuorumClients() {
 	l.t.Helper()
-	l.awaitProgress(&l.added, &l.conditions)
+	l.awaitProgress(l.added, l.conditions)
 	for i := range l.pairs {
-		l.awaitProgress(&l.pairs[i].moved)
+		l.awaitProgress(l.pairs[i].moved)
 	}
 }
 
 // awaitProgress waits until each of the clients has completed a few more operations.
-func (l *upgradeLoad) awaitProgress(counts ...*atomic.Int64) {
+func (l *upgradeLoad) awaitProgress(clients ...*load.Client) {
 	l.t.Helper()
-	for i, count := range counts {
-		goal := count.Load() + 10
-		poll.Until(l.t, fmt.Sprintf("client %d of %d makes progress", i+1, len(counts)), func() bool {
-			if l.t.Failed() {
-				l.t.FailNow()
-			}
-			return count.Load() >= goal
-		})
-	}
+	load.Await(l.t, 10, clients...)
 }
 
 // finish stops the clients, retries their first operations, and checks the sums at every node.
 func (l *upgradeLoad) finish() {
 	l.t.Helper()
 	l.awaitQuorumClients()
-	l.stop()
-	l.clients.Wait()
-	for n := range int64(10) {
+	l.clients.Stop()
+	for n := range 10 {
 		for _, a := range []api.Response{l.add(n), l.transfer(&l.pairs[0], n)} {
 			if a.Header.Get("Idempotent-Replayed") != "true" {
 				l.t.Errorf("operation %d from before the upgrade was not recognized: %v", n, a)
 			}
 		}
 	}
-	sums := map[string]int64{"sum": l.added.Load()}
+	sums := map[string]int{"sum": l.added.Completed()}
 	for i := range l.pairs {
 		p := &l.pairs[i]
-		sums[p.keys[0]], sums[p.keys[1]] = -p.moved.Load(), p.moved.Load()
+		sums[p.keys[0]], sums[p.keys[1]] = -p.moved.Completed(), p.moved.Completed()
 	}
 	for key, sum := range sums {
 		a := l.retry("POST", keysPath+key, `{"add":0}`, "Idempotency-Key", "total") // its token covers all additions

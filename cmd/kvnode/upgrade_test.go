@@ -3,6 +3,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -84,10 +85,10 @@ func TestNoOutageBesideTheRelease(t *testing.T) {
 		}
 		m.replaceAfter(t, step.node, step.old, load.awaitQuorumClients)
 		load.awaitQuorumClients()
-		load.awaitProgress(&load.plain, &load.rounds)
+		load.awaitProgress(load.plain, load.rounds)
 	}
 	m.awaitUpgrade(t)
-	load.awaitProgress(&load.rounds)
+	load.awaitProgress(load.rounds)
 	load.awaitQuorumClients()
 	m.use(t, true)
 	load.finish()
@@ -118,7 +119,7 @@ func TestRollingUpgradeFromTheRelease(t *testing.T) {
 	}{{2, false}, {5, false}, {2, true}, {2, false}, {1, false}, {4, false}, {0, false}} {
 		m.replace(t, step.node, step.old)
 		m.use(t, true)
-		load.awaitProgress(&load.plain)
+		load.awaitProgress(load.plain)
 	}
 	m.awaitStatus(t, 0, func(s httpnode.Status) bool {
 		return s.MinRelease == "0.4.0" && slices.Equal(s.UpgradeWaitsFor, m.Addresses[3:4])
@@ -240,7 +241,9 @@ func TestOpenIntentOfTheRelease(t *testing.T) {
 	for _, p := range m.Nodes[:3] {
 		sendSignal(t, p, syscall.SIGSTOP)
 	}
-	load.clients.Go(func() { _, _ = m.try(3, "POST", transactionsPath, transfer, "Idempotency-Key", "open") }) // ends with its node
+	load.clients.Go(func(context.Context) {
+		_, _ = m.try(3, "POST", transactionsPath, transfer, "Idempotency-Key", "open") // ends with its node
+	})
 	m.awaitStatus(t, 4, func(s httpnode.Status) bool { return writes(s) > before })
 	m.Nodes[3].Kill()
 	inTime := time.Since(paused) < time.Second // later, the coordinator may have suspected shard 1 and aborted

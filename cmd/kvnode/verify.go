@@ -299,7 +299,7 @@ func verificationError(nodes []*nodeVerification) error {
 	case incomplete > 0:
 		return errors.New("the comparison is incomplete at " + words.Counted(incomplete, "node"))
 	case failedDisks > 0:
-		return errors.New("files are damaged or unchecked at " + words.Counted(failedDisks, "node"))
+		return errors.New("data is damaged or unchecked at " + words.Counted(failedDisks, "node"))
 	case repairs > 0:
 		return exitError{code: exitDiffered, cause: errors.New("the replicas differed, and agree after " + words.Counted(repairs, "repair"))}
 	case repairedFiles > 0:

@@ -6,7 +6,12 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/diskcheck"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
+
+// unreadablePatience is how long verify waits for the number of unreadable values to change, as a node copies them from
+// its siblings. It exceeds the interval of the node's retries.
+const unreadablePatience = 8 * time.Second
 
 // diskVerification is the progress and the result of the check of one member's files.
 type diskVerification struct {
@@ -15,6 +20,8 @@ type diskVerification struct {
 	Repaired []string `json:"repaired,omitempty"`
 	Earlier  []string `json:"repaired-earlier,omitempty"`
 	Error    string   `json:"error,omitempty"`
+
+	Unreadable int `json:"unreadable,omitempty"` // the number of keys
 
 	checking   bool
 	bytes      uint64
@@ -35,14 +42,16 @@ func (d *diskVerification) update(s *diskcheck.Status, isFirst bool) {
 	} else {
 		d.Repaired = s.Repaired
 	}
-	if isFirst || s.Bytes > d.bytes {
+	if isFirst || s.Checking && s.Bytes > d.bytes || s.Unreadable != d.Unreadable {
 		d.progressAt = time.Now()
 	}
 	d.Damaged = s.Damaged
+	d.Unreadable = s.Unreadable
 	d.bytes = s.Bytes
 	d.checking = s.Checking
 	switch {
 	case !s.Checking:
+		d.checking = s.Unreadable > 0 && time.Since(d.progressAt) < unreadablePatience
 		d.Error = s.Error
 		d.Checked = s.Error == ""
 	case time.Since(d.progressAt) > verifyPatience:
@@ -58,7 +67,9 @@ func (d *diskVerification) abandon(reason string) {
 	}
 }
 
-func (d *diskVerification) hasFailed() bool { return d.Error != "" || len(d.Damaged) > 0 }
+func (d *diskVerification) hasFailed() bool {
+	return d.Error != "" || len(d.Damaged) > 0 || d.Unreadable > 0
+}
 
 func (d *diskVerification) describe(text *strings.Builder) {
 	list := func(label string, names []string) {
@@ -69,6 +80,9 @@ func (d *diskVerification) describe(text *strings.Builder) {
 	list("damaged file, repaired earlier", d.Earlier)
 	list("damaged file, repaired", d.Repaired)
 	list("damaged file, not repaired", d.Damaged)
+	if d.Unreadable > 0 {
+		fmt.Fprintf(text, "  cannot read the value of %s; kvnode status shows the remedy\n", words.Counted(d.Unreadable, "key"))
+	}
 	if d.Error != "" {
 		fmt.Fprintf(text, "  cannot check or repair its files: %s\n", printableText(d.Error))
 	}

@@ -59,7 +59,7 @@ func (r *nodeReplay) updateRequestTraces() {
 	case core.InputMessage:
 		r.Messages++
 		r.traceMessage(in.Message)
-	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:
+	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify, core.InputLoaded:
 	}
 	for i := range out.Replies {
 		r.traceResponse(&out.Replies[i])

@@ -21,7 +21,8 @@ type nodeSnapshot struct {
 	Have     string          `json:"have"` // the applied vector, by groups of slots
 	Silent   []string        `json:"down"` // members presumed down
 	Waiting  []*requestTrace `json:"waiting"`
-	Value    string          `json:"value,omitempty"` // value of the key given by --key
+	Value    string          `json:"value,omitempty"`      // value of the key given by --key
+	Cold     uint32          `json:"cold-bytes,omitempty"` // its length, if it is only on disk
 	Version  string          `json:"version,omitempty"`
 }
 
@@ -51,6 +52,7 @@ func (r *nodeReplay) takeSnapshot() *nodeSnapshot {
 	slices.SortFunc(s.Waiting, func(a, b *requestTrace) int { return int(a.Number) - int(b.Number) })
 	if v := m.Lookup(r.key); r.key != "" && v != nil {
 		s.Value, s.Version = string(v.Value), v.Dot.String()
+		s.Cold = v.Cold.Size
 	}
 	return s
 }
@@ -135,7 +137,9 @@ func (s *nodeSnapshot) describe(b *strings.Builder, key string) {
 		fmt.Fprintf(b, "  the node serves shard %s as replica %d, in configuration epoch %d\n", s.Shard, s.Replica, s.Epoch)
 	}
 	fmt.Fprintf(b, "  the node holds %s and %s, and has applied writes up to %s\n", words.Counted(s.Keys, "key"), words.Counted(s.Deleted, "tombstone"), s.Have)
-	if key != "" && s.Version != "" {
+	if s.Cold > 0 {
+		fmt.Fprintf(b, "  %q is a cold value of %d bytes, write %s\n", key, s.Cold, s.Version)
+	} else if key != "" && s.Version != "" {
 		fmt.Fprintf(b, "  %q is %s, write %s\n", key, valueOrDeleted(s.Value), s.Version)
 	}
 	if len(s.Silent) > 0 {

@@ -12,12 +12,14 @@ type DetachedKeys struct {
 	rest  []detachedSlot
 	slots shard.Set // those in rest
 	count int
+	bytes int64
 }
 
 // detachedSlot holds the remaining keys of one slot. Its last arrival is never a hole.
 type detachedSlot struct {
 	slot  shard.Slot
 	order []arrival
+	bytes int64 // memory of the slot when it was detached
 }
 
 // DetachSlots removes slots from the store, and adds their keys to into. Its cost does not depend on the number of
@@ -29,7 +31,9 @@ func (s *Store) DetachSlots(slots *shard.Set, into *DetachedKeys) {
 			continue
 		}
 		if st.entries.count > 0 {
-			into.rest = append(into.rest, detachedSlot{slot, trimHoles(st.order)})
+			bytes := st.usage.FixedBytes + st.usage.ResidentBytes
+			into.rest = append(into.rest, detachedSlot{slot, trimHoles(st.order), bytes})
+			into.bytes += bytes
 			into.slots.Add(slot)
 			into.count += st.entries.count
 		}
@@ -52,6 +56,9 @@ func (s *Store) DropSlots(slots *shard.Set, dropped func(key string)) {
 // Len returns the number of keys, including tombstones and system keys.
 func (d *DetachedKeys) Len() int { return d.count }
 
+// Bytes returns the memory of the slots that have keys left, counted as in Usage.
+func (d *DetachedKeys) Bytes() int { return int(d.bytes) }
+
 // Slots returns the slots that have keys left.
 func (d *DetachedKeys) Slots() shard.Set { return d.slots }
 
@@ -68,8 +75,10 @@ func (d *DetachedKeys) Remove(slots *shard.Set, limit int, removed func(key stri
 	}
 	d.rest = slices.DeleteFunc(d.rest, func(r detachedSlot) bool { return len(r.order) == 0 })
 	d.slots = shard.Set{}
+	d.bytes = 0
 	for i := range d.rest {
 		d.slots.Add(d.rest[i].slot)
+		d.bytes += d.rest[i].bytes
 	}
 }
 

@@ -24,6 +24,13 @@ const (
 	entryDeleted         = 1 << iota // the version is a tombstone
 	entryHasMetadata                 // the version has metadata
 	entryInTombstoneList             // the entry is in slotTable.deleted
+	entryCold                        // a ColdValue takes the place of the value
+	entryEjectable                   // the value is resident, and may be ejected
+	entryInClock                     // the entry is in slotTable.clock
+	entryUsed                        // the key has been read since the clock's hand passed it
+	entryScanned                     // the value was loaded for a scan, and nothing else has read it
+
+	entryKeyFlags = entryInTombstoneList | entryInClock | entryUsed // those that outlast a version
 )
 
 // keyOffset is the offset of the key's length in entry.data.
@@ -34,6 +41,8 @@ func (e *entry) hasMetadata() bool     { return e.data[0]&entryHasMetadata != 0 
 func (e *entry) inTombstoneList() bool { return e.data[0]&entryInTombstoneList != 0 }
 func (e *entry) expires() bool         { return e.expiry >= 0 }
 
+func (e *entry) has(flag byte) bool { return e.data[0]&flag != 0 }
+
 func (e *entry) setFlag(flag byte, on bool) {
 	e.data[0] &^= flag
 	if on {
@@ -43,8 +52,14 @@ func (e *entry) setFlag(flag byte, on bool) {
 
 // setVersion stores a copy of v in the entry.
 func (e *entry) setVersion(v *Version, position uint64) {
-	isListed := e.data != nil && e.inTombstoneList()
+	value := v.Value
+	if v.IsCold() {
+		value = v.Cold.appendTo(make([]byte, 0, coldValueBytes))
+	}
 	var buf [keyOffset + 7*binary.MaxVarintLen64]byte
+	if e.data != nil {
+		buf[0] = e.data[0] & entryKeyFlags
+	}
 	beforeKey := codec.AppendUint(buf[:keyOffset], uint64(len(v.Key)))
 	afterKey := codec.AppendUint(beforeKey[len(beforeKey):], position)
 	afterKey = codec.AppendUint(afterKey, uint64(v.Dot.Replica))
@@ -56,12 +71,12 @@ func (e *entry) setVersion(v *Version, position uint64) {
 	}
 
 	// With Grow, the capacity is the size that the allocator has rounded up to; see memory.
-	data := slices.Grow([]byte(nil), len(beforeKey)+len(v.Key)+len(afterKey)+len(v.Notes)+len(v.Context)+len(v.Value))
+	data := slices.Grow([]byte(nil), len(beforeKey)+len(v.Key)+len(afterKey)+len(v.Notes)+len(v.Context)+len(value))
 	data = append(append(append(data, beforeKey...), v.Key...), afterKey...)
-	e.data = append(append(append(data, v.Notes...), v.Context...), v.Value...)
+	e.data = append(append(append(data, v.Notes...), v.Context...), value...)
 	e.setFlag(entryDeleted, v.Deleted)
 	e.setFlag(entryHasMetadata, len(v.Notes) > 0)
-	e.setFlag(entryInTombstoneList, isListed)
+	e.setFlag(entryCold, v.IsCold())
 }
 
 // entryOverhead is the least memory of a key besides its data: its entry, and its places in the indexes.
@@ -115,6 +130,11 @@ func (e *entry) readVersion(v *Version) {
 		v.Notes = e.data[from:at:at]
 	}
 	v.Context, v.Value = splitContextAndValue(e.data[at:], int(length))
+	v.Cold = ColdValue{}
+	if e.has(entryCold) {
+		v.Cold = decodeColdValue(v.Value)
+		v.Value = nil
+	}
 }
 
 // splitContextAndValue separates a context of the given length from the value that follows it. An empty result is nil.

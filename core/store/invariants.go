@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
 // Check returns an error if the store's indexes and counters are inconsistent with its versions. isRetired reports
@@ -29,7 +30,59 @@ func (s *Store) Check(isRetired func(causal.ReplicaID) bool) error {
 	if s.keys != keys || s.live != live {
 		return fmt.Errorf("store counts %d keys and %d live keys, want %d and %d", s.keys, s.live, keys, live)
 	}
-	return cmp.Or(s.checkIndex(), s.checkOpenTransactions())
+	return cmp.Or(s.checkIndex(), s.checkOpenTransactions(), s.checkEjector())
+}
+
+// checkEjector returns an error if the sizes of the entries are miscounted, or if Eject could miss a value.
+func (s *Store) checkEjector() error {
+	var total Usage
+	for slot, st := range s.tables.all {
+		var usage Usage
+		inClock := 0
+		for e := range st.all {
+			if err := s.checkEjectionFlags(st, e); err != nil {
+				return err
+			}
+			usage.add(e.usage(), 1)
+			if e.has(entryInClock) {
+				inClock++
+			}
+		}
+		for _, e := range st.clock {
+			if e.index < 0 { // it stays until the table shrinks
+				inClock++
+			}
+		}
+		switch {
+		case st.ejector != &s.ejector || st.minColdBytes != s.limits.MinColdBytes:
+			return fmt.Errorf("slot %d is not attached to the ejector", slot)
+		case st.usage != usage:
+			return fmt.Errorf("the usage of slot %d is counted as %+v, want %+v", slot, st.usage, usage)
+		case len(st.clock) != inClock:
+			return fmt.Errorf("the clock of slot %d has %d entries, want %d", slot, len(st.clock), inClock)
+		}
+		total.add(usage, 1)
+	}
+	if s.ejector.usage != total {
+		return fmt.Errorf("the usage of the store is counted as %+v, want %+v", s.ejector.usage, total)
+	}
+	return nil
+}
+
+func (s *Store) checkEjectionFlags(st *slotTable, e *entry) error {
+	v := e.version()
+	canEject := v.CanEject(s.limits.MinColdBytes) && !shard.IsSystemKey(e.key())
+	switch {
+	case e.has(entryEjectable) != canEject:
+		return fmt.Errorf("key %q has the flag entryEjectable set to %t, want %t", e.key(), !canEject, canEject)
+	case canEject && st.hasClock && !e.has(entryInClock):
+		return fmt.Errorf("key %q is missing from the clock", e.key())
+	case canEject && st.durableAt(e) < s.ejector.blockedUntil:
+		return fmt.Errorf("key %q is durable at position %d, but ejection waits for %d", e.key(), st.durableAt(e), s.ejector.blockedUntil)
+	case e.has(entryScanned) && !slices.Contains(s.ejector.scanned, string(e.key())):
+		return fmt.Errorf("key %q is missing from the list of values that were loaded for scans", e.key())
+	}
+	return nil
 }
 
 // checkArrivalCheckpoints returns an error if the index for state transfers (Store.growth) has no checkpoint for some

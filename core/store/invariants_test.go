@@ -44,9 +44,10 @@ func TestCheckFindsWrongCountsOfTombstones(t *testing.T) {
 	}
 }
 
-func TestOpenTransactionsAreChecked(t *testing.T) {
+func TestRareFieldsAreChecked(t *testing.T) {
 	for field, corrupt := range map[string]func(*Store){
 		"intentKeys": func(s *Store) { s.intentKeys = []string{"key"} },
+		"clock":      func(s *Store) { s.tables.at(0).clock = []*entry{{}} },
 		"open":       func(s *Store) { s.tables.at(0).open = &openTransactions{versions: []*Version{{}}} },
 	} {
 		s := New()

@@ -23,7 +23,7 @@ func (s *slotTables) at(slot shard.Slot) *slotTable {
 func (s *slotTables) getOrCreate(slot shard.Slot) *slotTable {
 	found := s.at(slot)
 	if found == nil {
-		found = new(slotTable)
+		found = &slotTable{minColdBytes: DefaultMinColdBytes}
 		s.put(slot, found)
 	}
 	return found

@@ -23,6 +23,12 @@ type slotTable struct {
 	system         systemKeys
 	open           *openTransactions // set by the Store; nil in a state transfer that has not been installed
 	gone           int               // keys removed since memory was last released
+
+	usage        Usage
+	minColdBytes int      // see Limits
+	ejector      *ejector // that of the Store; nil in a state transfer that has not been installed
+	clock        []*entry // the entries with the flag entryEjectable, and some that have lost it
+	hasClock     bool     // false until Eject first visits the table, so that clock costs nothing while all values fit
 }
 
 // arrival is an element of a slot table's arrival order. The store numbers versions as it receives them, so that state
@@ -91,16 +97,12 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 		s.entries = newHashTable(s.order, s.entries.count*3/2+1)
 	}
 	e := &entry{index: -1, expiry: -1}
-	e.setVersion(v, position)
+	s.write(e, v, position)
 	s.entries.add(e)
 	if shard.IsSystemKey(v.Key) {
 		s.system.update(e, v, true, false)
-	} else {
-		if s.index != nil {
-			s.index.insert(e)
-		}
-		s.bytes += e.memory()
-		s.tombstoneBytes += e.tombstoneMemory()
+	} else if s.index != nil {
+		s.index.insert(e)
 	}
 	s.live += oneIfLive(v.Deleted)
 	s.trackTombstone(e)
@@ -110,18 +112,13 @@ func (s *slotTable) add(v *Version, position uint64) *entry {
 
 // replace makes v the current version of the existing entry e, and updates the table's counts and indexes.
 func (s *slotTable) replace(e *entry, v *Version, position uint64) {
-	isSystem, before, inTombstones := shard.IsSystemKey(v.Key), e.memory(), e.tombstoneMemory()
-	if isSystem {
+	if shard.IsSystemKey(v.Key) {
 		s.system.update(e, v, false, !e.isDeleted())
 	} else if s.index != nil && (e.isDeleted() || e.expires()) {
 		s.index.discardAbsences(e.key())
 	}
 	s.live += oneIfLive(v.Deleted) - oneIfLive(e.isDeleted())
-	e.setVersion(v, position)
-	if !isSystem {
-		s.bytes += e.memory() - before
-		s.tombstoneBytes += e.tombstoneMemory() - inTombstones
-	}
+	s.rewrite(e, v, position)
 	s.trackTombstone(e)
 	s.expiring.schedule(e, v)
 }

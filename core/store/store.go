@@ -21,6 +21,7 @@ type Store struct {
 	next    uint64              // the next arrival number, starting at 1
 	growth  []arrivalCheckpoint // oldest first; bounded by Limits.Growth
 	limits  Limits
+	ejector ejector
 
 	watermark watermark
 	due       hlc.Time // no key expires before this time; zero if none expires
@@ -58,12 +59,19 @@ type Limits struct {
 	// Lapses is the number of expired keys remembered for watchers. If more keys expire between two watch queries, all
 	// tombstones are scanned. The default is 4,096.
 	Lapses int
+
+	MinColdBytes int // size of the smallest value that is ejected (default DefaultMinColdBytes)
+	Ejected      int // values examined in one call to Eject, where large ones count as several (default 2,048)
 }
+
+// DefaultMinColdBytes is the size below which ejecting a value saves too little memory to justify a read from disk.
+const DefaultMinColdBytes = 64
 
 // WithDefaults returns l with each zero field replaced by its default.
 func (l Limits) WithDefaults() Limits {
 	return Limits{
 		Growth: cmp.Or(l.Growth, 1024), Sorted: cmp.Or(l.Sorted, 2048), Listed: cmp.Or(l.Listed, 256), Lapses: cmp.Or(l.Lapses, 4096),
+		MinColdBytes: cmp.Or(l.MinColdBytes, DefaultMinColdBytes), Ejected: cmp.Or(l.Ejected, 2048),
 	}
 }
 
@@ -71,6 +79,9 @@ func (l Limits) WithDefaults() Limits {
 func (s *Store) SetLimits(l Limits) {
 	s.limits = l.WithDefaults()
 	s.resetIndex()
+	for _, st := range s.tables.all {
+		st.setMinColdBytes(s.limits.MinColdBytes)
+	}
 }
 
 // SetTransferIndexLimit sets Limits.Growth, the approximate size of the index with which state transfers find recent
@@ -97,6 +108,7 @@ func (s *Store) tableOf(slot shard.Slot) *slotTable {
 	if st == nil {
 		st = s.tables.getOrCreate(slot)
 		s.index.attach(slot, st)
+		s.attachToEjector(st)
 	}
 	return st
 }
@@ -106,11 +118,13 @@ func (s *Store) setTable(slot shard.Slot, with *slotTable) {
 	if old := s.tables.at(slot); old != nil {
 		s.keys -= old.entries.count
 		s.live -= old.live
+		s.ejector.usage.add(old.usage, -1)
 		s.setOpenTransactions(old, nil)
 	}
 	if with != nil {
 		s.keys += with.entries.count
 		s.live += with.live
+		s.attachToEjector(with)
 		s.setOpenTransactions(with, with.system.decodeOpen())
 		s.lowerNextExpiry(with.expiring.earliestExpiry())
 	}
@@ -138,10 +152,11 @@ func (s *Store) LiveKeyCountIn(slots *shard.Set) (n uint64) {
 	return n
 }
 
-// SlotBytes returns the approximate memory of the keys and tombstones in each slot, without system keys.
+// SlotBytes returns the approximate memory of the keys and tombstones in each slot, without system keys. It counts
+// cold values as if they were resident; see also SlotUsage.
 func (s *Store) SlotBytes() (bytes [shard.Slots]uint64) {
 	for slot, st := range s.tables.all {
-		bytes[slot] = st.bytes
+		bytes[slot] = st.bytes + uint64(st.usage.ColdBytes)
 	}
 	return bytes
 }
@@ -156,7 +171,7 @@ func (s *Store) ReserveKeysPerSlot(keys int) { s.expected = keys }
 // Restore decodes a version that was read from disk, as encoded by AppendVersion, and stores it. It is equivalent to
 // ReadVersion followed by PutIfNewer, but saves a copy.
 func (s *Store) Restore(r *codec.Reader, position uint64) {
-	if v := readVersionNoCopy(r); r.Err() == nil {
+	if v := BorrowVersion(r); r.Err() == nil {
 		s.PutIfNewer(&v, position)
 	}
 }

@@ -114,13 +114,10 @@ func (s *slotTable) remove(e *entry) {
 	if shard.IsSystemKey(e.key()) {
 		s.system.all--
 		s.system.records.remove(e)
-	} else {
-		if s.index != nil {
-			s.index.remove(e)
-		}
-		s.bytes -= e.memory()
-		s.tombstoneBytes -= e.tombstoneMemory()
+	} else if s.index != nil {
+		s.index.remove(e)
 	}
+	s.count(e, -1)
 	s.entries.remove(e)
 	s.order[e.index].entry = nil
 	e.index = -1
@@ -135,6 +132,7 @@ func (s *slotTable) shrinkAfterRemovals(removed int) {
 	}
 	s.gone = 0
 	s.compactArrivals()
+	s.shrinkClock()
 	s.order, s.deleted = slices.Clone(s.order), slices.Clone(s.deleted)
 	s.entries = newHashTable(s.order, s.entries.count)
 }

@@ -58,7 +58,7 @@ func TransactionTableOf(v *Version) (t TransactionTable) {
 	n := r.Count(8)
 	t.Open = slices.Grow(t.Open, n)
 	for ; n > 0 && r.Err() == nil; n-- {
-		t.Open = append(t.Open, readVersionNoCopy(&r))
+		t.Open = append(t.Open, BorrowVersion(&r))
 	}
 	if t.Floor, t.Finished = hlc.Time(r.Uint()), causal.ReadContext(&r, nil); r.Close() != nil {
 		return TransactionTable{}

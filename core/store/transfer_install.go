@@ -93,7 +93,7 @@ func (s *Store) replaceTable(slot shard.Slot, theirs *slotTable, position uint64
 	}
 	if stored != nil {
 		for e := range theirs.all {
-			if e.position() == 0 { // the version came with the transfer, and has yet to be persisted
+			if e.position() == 0 && !e.has(entryCold) { // the version came with the transfer, and has yet to be persisted
 				stored(u.copyVersion(e))
 			}
 		}

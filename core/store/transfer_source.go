@@ -65,7 +65,7 @@ func (s *Store) NextTransferPart(cursor uint64, r *TransferRequest, size int) (v
 }
 
 func transferSize(v *Version) int {
-	return len(v.Key) + len(v.Value) + len(v.Notes) + len(v.Context) + scanCost
+	return len(v.Key) + v.ValueSize() + len(v.Notes) + len(v.Context) + scanCost
 }
 
 // TransferSize returns the number of bytes that versions count against the size of a part in NextTransferPart.

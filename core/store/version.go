@@ -12,6 +12,9 @@
 //	slot_directory.go     the tables of all slots
 //	detached_slots.go     dropping slots: DetachSlots
 //	entry_layout.go       the memory layout of a version
+//	cold_value.go         values that are only on disk: CanEject, Warm
+//	ejection.go           selecting the values that become cold: Eject
+//	usage.go              the sizes of keys, resident values and cold values
 //	hash_table.go         lookup by key within a slot
 //	transfer_source.go    sending a state transfer: NextTransferPart
 //	transfer_staging.go   staging a state transfer: StagedTransfer
@@ -50,10 +53,12 @@ type Version struct {
 	Key     string
 	Dot     causal.Dot
 	Context causal.Packed // the write's causal past, including itself; its clock is the write's timestamp
-	Value   []byte        // JSON text; nil for a tombstone
+	Value   []byte        // JSON text; nil for a tombstone, and if the value is cold
 	Deleted bool
 	TTL     uint32 // seconds from the timestamp until the key expires, rounded up (see Expires); 0 means never
 	Notes   []byte // encoded version metadata, or nil; see Metadata
+
+	Cold ColdValue // nonzero if the value is only on disk
 }
 
 // Flags of an encoded version, in the byte that follows its causal context.
@@ -92,8 +97,11 @@ func (v *Version) Compare(other *Version) int {
 	)
 }
 
-// AppendVersion appends the canonical encoding of v.
+// AppendVersion appends the canonical encoding of v. It panics if v is cold.
 func AppendVersion(buf []byte, v *Version) []byte {
+	if v.IsCold() {
+		panic("store: cannot encode a version whose value is cold")
+	}
 	buf = codec.AppendString(buf, v.Key)
 	buf = codec.AppendUint(buf, uint64(v.Dot.Replica))
 	buf = codec.AppendUint(buf, v.Dot.Seq)
@@ -139,14 +147,14 @@ func readTTLAfterFlags(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
 
 // ReadVersion decodes the output of AppendVersion; the result shares no memory with the input.
 func ReadVersion(r *codec.Reader) Version {
-	v := readVersionNoCopy(r)
+	v := BorrowVersion(r)
 	v.Context, v.Value = splitContextAndValue(slices.Concat(v.Context, v.Value), len(v.Context))
 	v.Notes = slices.Clone(v.Notes)
 	return v
 }
 
-// readVersionNoCopy is like ReadVersion, but the context, value and metadata alias the input.
-func readVersionNoCopy(r *codec.Reader) Version {
+// BorrowVersion is like ReadVersion, but the context, value and metadata alias the input.
+func BorrowVersion(r *codec.Reader) Version {
 	v := Version{
 		Key:     r.String(),
 		Dot:     causal.Dot{Replica: causal.ReplicaID(r.UintMax(1<<32 - 1)), Seq: r.Uint()},

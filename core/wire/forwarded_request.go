@@ -93,7 +93,7 @@ const (
 	StatusUnsatisfied // dependencies did not arrive in time
 	StatusShardDown   // every owner is known to be down
 	StatusOverloaded  // too many requests are waiting
-	StatusForming     // the cluster has not bootstrapped; see Reason
+	StatusForming     // the cluster has not bootstrapped, the node is stopping, or a value is unreadable; see Reason
 	StatusRefused     // this node cannot serve; see Reason
 	StatusNoShard     // unknown shard, or this node has none
 	StatusNoAnswer    // no owner responded to a read in time

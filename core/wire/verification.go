@@ -17,6 +17,9 @@ type Checksums struct {
 	Sums      []uint64       // one for each bucket; a key's bucket is its hash modulo their number, which is not zero
 }
 
+// MatchingSum matches any bucket. It is never sent: a redacted recording has it in place of each checksum that matched.
+const MatchingSum uint64 = 0x6d61746368696e67
+
 func (*Checksums) kind() kind { return kindChecksums }
 
 func (b *Checksums) append(buf []byte) []byte {

@@ -26,7 +26,8 @@ storage:
   size: 10Gi
   className: "" # the default class
 
-# All keys and values are in memory. A pod requests as much memory as its limit, unless you set another request.
+# All keys must fit in memory, but most values can stay on disk; see docs/store/capacity.md.
+# A pod requests as much memory as its limit, unless you set another request.
 resources:
   requests: {cpu: 250m}
   limits: {memory: 1Gi}

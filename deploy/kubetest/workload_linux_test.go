@@ -8,11 +8,11 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
@@ -22,33 +22,23 @@ const (
 )
 
 // repeat calls step in the background until it fails, which fails the test, or until stop is called or the test ends.
-func (s *statefulSet) repeat(period time.Duration, step func() error) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var group sync.WaitGroup
-	group.Go(func() {
-		for ticks := time.Tick(period); ctx.Err() == nil; <-ticks {
-			if err := step(); err != nil {
-				s.logf("FAILED: %v", err)
-				s.t.Fail()
-				return
-			}
-		}
+func (s *statefulSet) repeat(period time.Duration, step func() error) (progress *load.Client, stop func()) {
+	group := load.NewGroup(context.Background(), func(err error) {
+		s.logf("FAILED: %v", err)
+		s.t.Fail()
 	})
-	stop = func() {
-		cancel()
-		group.Wait()
-	}
-	s.t.Cleanup(stop)
-	return stop
+	s.t.Cleanup(group.Stop)
+	return group.Repeat(period, func(int) error { return step() }), group.Stop
 }
 
 // workload is a strong client in another namespace, which knows only the Service. It reads and increments counters in
 // turn, so a lost, repeated or stale write shows as a wrong number. Any failed call fails the test.
 type workload struct {
-	set    *statefulSet
-	secret string
-	steps  atomic.Int64
-	stop   func()
+	set      *statefulSet
+	secret   string
+	steps    atomic.Int64
+	progress *load.Client // of the latest client
+	stop     func()
 }
 
 func (s *statefulSet) startWorkload() *workload {
@@ -67,16 +57,13 @@ func (w *workload) start() {
 		Secret:      w.secret,
 	})
 	must(s.t, err)
-	var slowest time.Duration
+	progress, stop := s.repeat(40*time.Millisecond, func() error { return w.step(store) })
+	w.progress = progress
+	w.stop = stop
 	s.t.Cleanup(func() {
+		stop()
 		store.Close()
-		s.logf("%d reads and increments; the slowest pair took %v", w.steps.Load(), slowest.Round(time.Millisecond))
-	})
-	w.stop = s.repeat(40*time.Millisecond, func() error {
-		begin := time.Now()
-		err := w.step(store)
-		slowest = max(slowest, time.Since(begin))
-		return err
+		s.logf("%d reads and increments; the slowest pair took %v", progress.Completed(), progress.Slowest().Round(time.Millisecond))
 	})
 	w.waitRound()
 }
@@ -102,13 +89,8 @@ func (w *workload) step(store *client.Store) error {
 
 // waitRound waits until the client has checked every key once more. It ends a test that has failed.
 func (w *workload) waitRound() {
-	t := w.set.t
-	t.Helper()
-	goal := w.steps.Load() + keyCount
-	poll.Until(t, "the client has used every key", func() bool { return t.Failed() || w.steps.Load() > goal })
-	if t.Failed() {
-		t.FailNow()
-	}
+	w.set.t.Helper()
+	load.Await(w.set.t, keyCount+1, w.progress)
 }
 
 // nodeStatus is a part of the response of /sequitur/status.

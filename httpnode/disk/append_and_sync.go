@@ -11,11 +11,12 @@ import (
 
 // Append queues records for the writer goroutine, which commits and syncs them. It returns the current durable position
 // and never waits for the disk. If forget is set, the earlier records are set aside in the data directory; see
-// NoteReady.
+// NoteReady. If values can be cold or repaired, unfinished imports also stay in the log; see core.SurvivesForget.
 func (l *Log) Append(forget bool, records []core.Record, position core.Position) core.Position {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	first := len(l.pending.records) == 0
+	l.pending.keepsImports = l.residentBytes > 0 || l.unscanned != nil
 	if l.pending.add(forget, records, l.end); forget {
 		l.aside.beginIncarnation()
 	}
@@ -63,7 +64,7 @@ const busyGroupRecords = 16
 // runCommitLoop is the group commit loop. The records appended during one commit form the next group.
 func (l *Log) runCommitLoop() {
 	defer close(l.written)
-	pacer := writePacer{sublevels: l.store.sublevels}
+	pacer := writePacer{sublevels: l.store.sublevels, memory: l.maxMemory}
 	for g, busy := new(commitGroup), false; ; {
 		position, more := l.takePendingRecords(g, busy)
 		if !more {
@@ -79,6 +80,8 @@ func (l *Log) runCommitLoop() {
 		l.durable = position
 		l.mu.Unlock()
 		l.advanced(position, nil)
+		time.Sleep(pacer.deferred)
+		pacer.deferred = 0
 	}
 }
 
@@ -112,6 +115,7 @@ func (l *Log) commit(g *commitGroup, position core.Position, pacer *writePacer) 
 	if err := g.addToBatch(batch, position); err != nil {
 		return err
 	}
+	pacer.noteRecords(g.records)
 	if err := l.commitAndSync(batch, position, pacer); err != nil {
 		return err
 	}
@@ -129,7 +133,12 @@ func (l *Log) commitAndSync(batch *pebble.Batch, position core.Position, pacer *
 	l.committing <- struct{}{}
 	defer func() { <-l.committing }()
 	begin := time.Now()
-	time.Sleep(pacer.pauseBefore(batch.Len()))
+	pause := pacer.pauseBefore(batch.Len())
+	if l.replacement == nil {
+		time.Sleep(pause)
+	} else {
+		pacer.deferred += pause
+	}
 	if err := batch.Commit(pebble.Sync); err != nil {
 		return err
 	}

@@ -3,16 +3,24 @@ package disk
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/sequitur-kv/sequitur/core"
 )
 
+// The range of the keys for which core.SurvivesForget is true.
+var (
+	firstImport = []byte("i\x00")
+	importsEnd  = []byte("j")
+)
+
 // commitGroup holds the records of consecutive Append calls, which are committed as one Pebble batch.
 type commitGroup struct {
-	forget  bool // discard all earlier records
-	records []core.Record
+	forget       bool // discard all earlier records
+	keepsImports bool // with forget: except for unfinished imports
+	records      []core.Record
 
 	// If forget is set, earlier holds the records that preceded it, and the position after them. They are committed
 	// first, so that they are set aside too: their writes are acknowledged when the group is durable.
@@ -25,8 +33,10 @@ func (g *commitGroup) add(forget bool, records []core.Record, previous core.Posi
 	if forget {
 		if !g.forget { // otherwise the records belong to an incarnation that was never durable
 			g.earlier, g.earlierAt = g.records, previous
+			g.records = nil
 		}
-		g.forget, g.records = true, nil
+		g.forget = true
+		g.records = slices.DeleteFunc(g.records, func(r core.Record) bool { return !g.keepsImports || !core.SurvivesForget(r.Key) })
 	}
 	g.records = append(g.records, records...)
 }
@@ -46,7 +56,10 @@ func (g *commitGroup) reset() {
 // addToBatch adds the group's records, and the log position after them, to an empty Pebble batch. Records with one-byte
 // keys hold node metadata that nearly every Append overwrites, so only the last version of each is added.
 func (g *commitGroup) addToBatch(batch *pebble.Batch, position core.Position) (err error) {
-	if g.forget {
+	switch {
+	case g.forget && g.keepsImports:
+		err = errors.Join(batch.DeleteRange(firstRecord, firstImport, nil), batch.DeleteRange(importsEnd, recordsEnd, nil))
+	case g.forget:
 		err = batch.DeleteRange(firstRecord, recordsEnd, nil)
 	}
 	var last [256]int

@@ -8,8 +8,11 @@
 // # Reading order
 //
 //	open_and_recover.go   Log: Open, Restore, Close, the default of --min-free
+//	record_collector.go   copying the records at startup, without their values if these do not fit
 //	load_limit.go         rejecting stored data that exceeds the memory limit
 //	append_and_sync.go    Append, group commit and postponed syncs; commit_group.go encodes a batch
+//	read.go               reading single records, for values that are not in memory
+//	used_bytes.go         the size of the records
 //	write_pacing.go       slowing down gradually when compactions fall behind
 //	data_directory.go     the lock, marker and format; unusable directories; setting corrupt data aside
 //	protections.go        remembering that the node has run with TLS or authentication
@@ -35,6 +38,8 @@
 //	repair.go             choosing the repair for each damaged file
 //	repair_copies.go      the copies in memory of votes, log entries and small files
 //	repair_rebuild.go     building a replacement for a damaged database
+//	repair_refill.go      writing the damaged range to it, from memory and from the damaged database
+//	repair_lookup.go      finding cold values there, also where Pebble cannot
 //	repair_switch.go      putting it in place, also after a crash
 //	backup_snapshot.go    reading all records for a backup
 //	fill_from_backup.go   filling a new data directory for a restore

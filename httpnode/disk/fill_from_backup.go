@@ -24,6 +24,7 @@ const fillBatchBytes = 1 << 20
 type RestoreWriter struct {
 	log       *Log
 	limit     loadLimit
+	forms     coldForms
 	position  core.Position
 	batch     []core.Record
 	size      int        // bytes of the records in batch
@@ -100,7 +101,7 @@ func (l *Log) prepareDirectoryForRestore() error {
 
 // Add adds a record. It may block until earlier records are durable. Each key may be added only once.
 func (f *RestoreWriter) Add(r core.Record) error {
-	if !f.limit.add(r.Value) {
+	if !f.limit.add(f.forms.smallestOf(r)) {
 		return nil // Complete reports the size of all records
 	}
 	f.batch = append(f.batch, r)

@@ -121,13 +121,17 @@ func TestCrash(t *testing.T) {
 			}
 			states = states[:position+1]
 		}
-		key := rapid.SampledFrom([]string{"a", "b", "c", "cc", "d", "dd", "\xFE"})
+		key := rapid.SampledFrom([]string{"a", "b", "c", "cc", "d", "dd", "i", "i\x00", "i\xFF", "j", "\xFE"})
+		ejects := rapid.Bool().Draw(t, "ejects")
 		t.Repeat(map[string]func(*rapid.T){
 			"append": func(t *rapid.T) {
+				if ejects {
+					log.LimitResident(1)
+				}
 				next := maps.Clone(last())
 				forget := rapid.IntRange(0, 4).Draw(t, "forget") == 0
 				if forget {
-					next = map[string]string{}
+					maps.DeleteFunc(next, func(key, _ string) bool { return !ejects || !core.SurvivesForget([]byte(key)) })
 				}
 				var records []core.Record
 				for range rapid.IntRange(0, 4).Draw(t, "records") {

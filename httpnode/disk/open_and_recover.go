@@ -39,7 +39,7 @@ type Options struct {
 	MinFree uint64
 
 	// MaxMemory is the memory limit of the process in bytes, or 0 for none. A low limit shrinks Pebble's memtables.
-	// Restore fails if the stored data does not fit.
+	// Restore fails if the records that it must return do not fit; see LimitResident.
 	MaxMemory uint64
 
 	Logger *slog.Logger // nil: discard
@@ -78,10 +78,12 @@ type Log struct {
 	turn        chan struct{} // semaphore that guards the next fields; see betweenCommits
 	committed   core.Position
 	unscanned   unscannedRecords
+	uncopied    uncopiedKeys
 	replacement *pebbleStore // nil unless a repair is building one; only the scrubber assigns it
 
-	restored     atomic.Uint64 // records read by Restore
-	lastProgress time.Time     // when Restore last logged its progress
+	residentBytes uint64        // see LimitResident
+	restored      atomic.Uint64 // records read by Restore
+	lastProgress  time.Time     // when Restore last logged its progress
 
 	mu            sync.Mutex
 	work          sync.Cond     // signalled when there is work for the writer, or on close
@@ -184,15 +186,21 @@ func (l *Log) readRecords() ([]core.Record, core.Position, error) {
 	case err != nil:
 		return nil, 0, err
 	}
-	limit := &loadLimit{maxMemory: l.maxMemory}
-	records, position, err := s.readAllRecords(limit, l.countRestoredRecord)
-	if err == nil && !limit.fits() { // not wrapped, which would report the data as corrupt
-		return nil, 0, errors.Join(limit.err(l.dir), s.close())
+	collector := &recordCollector{limit: loadLimit{maxMemory: l.maxMemory}, budget: l.residentBytes}
+	position, err := s.readAllRecords(func(r core.Record) {
+		collector.add(r)
+		l.countRestoredRecord()
+	})
+	if err != nil {
+		return nil, 0, l.wrapErrorForOperator(errors.Join(err, s.close()))
 	}
-	if err == nil && position < l.known.position {
+	if !collector.limit.fits() { // not wrapped, which would report the data as corrupt
+		return nil, 0, errors.Join(collector.limit.err(l.dir), s.close())
+	}
+	if position < l.known.position {
 		err = fmt.Errorf("synced data is missing: the log ends at position %d, but was synced up to position %d", position, l.known.position)
 	}
-	return records, position, l.wrapErrorForOperator(errors.Join(err, s.close()))
+	return collector.records, position, l.wrapErrorForOperator(errors.Join(err, s.close()))
 }
 
 // checkNoDataWithoutManifest is called if Pebble's directory has no manifest and the watermarkFile shows that no data
@@ -331,7 +339,11 @@ func (l *Log) reportFailure() {
 // Close writes all appended records and releases the log's resources.
 func (l *Log) Close() error {
 	defer logbuf.Drain(l.logger)
-	return errors.Join(l.closeStore(), l.watermark.close(), l.lock.Close())
+	err := l.closeStore()
+	if errors.Is(err, errReadHangs) { // Pebble may go on compacting, so nobody else may open the directory
+		return err
+	}
+	return errors.Join(err, l.watermark.close(), l.lock.Close())
 }
 
 // closeStore writes all appended records and closes the store, if it is open.

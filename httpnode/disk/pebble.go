@@ -15,14 +15,15 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/internal/base/errno"
 )
 
-// Sizes of Pebble's in-memory structures, in bytes. The block cache is small because a node serves reads from its own
-// memory.
+// Sizes of Pebble's in-memory structures, in bytes. Without a memory limit, a node serves all reads from its own
+// memory, and hardly needs a block cache.
 const (
 	memTableSize = 16 << 20
 	cacheSize    = 1 << 20
@@ -33,6 +34,7 @@ type pebbleStore struct {
 	// A repair replaces db. Only the commit loop and the scrubber may use it without calling beginRead.
 	db      *pebble.DB
 	readers sync.RWMutex
+	reads   readGate // takes the place of readers for Log.Read
 	options *pebble.Options
 	written writtenFiles
 
@@ -144,15 +146,11 @@ func (s *pebbleStore) runUntilFatalError(f func() error) error {
 	}
 }
 
-// slabSize is the size in bytes of the buffers into which records are copied when they are loaded. Allocating each
-// record separately would take longer than reading it.
-const slabSize = 256 << 10
-
-// readAllRecords returns all records in the database and the log position after them. It calls onRecord once per
-// record. Records beyond limit are only counted.
-func (s *pebbleStore) readAllRecords(limit *loadLimit, onRecord func()) (records []core.Record, position core.Position, err error) {
-	err = s.runUntilFatalError(func() error {
-		var slab []byte
+// readAllRecords calls add with each record in the database, and returns the log position after them. add must not
+// retain the record. After an error, an abandoned goroutine may still call it.
+func (s *pebbleStore) readAllRecords(add func(core.Record)) (core.Position, error) {
+	var position core.Position
+	err := s.runUntilFatalError(func() error {
 		iterator, err := s.db.NewIter(nil)
 		if err != nil {
 			return err
@@ -164,17 +162,7 @@ func (s *pebbleStore) readAllRecords(limit *loadLimit, onRecord func()) (records
 			}
 			switch key := iterator.Key(); {
 			case len(key) > 0 && key[0] != positionKey[0]:
-				if !limit.add(value) {
-					records = nil
-					continue
-				}
-				if size := len(key) + len(value); size > cap(slab)-len(slab) {
-					slab = make([]byte, 0, max(size, slabSize))
-				}
-				begin, middle := len(slab), len(slab)+len(key)
-				slab = append(append(slab, key...), value...)
-				records = append(records, core.Record{Key: slab[begin:middle:middle], Value: slab[middle:len(slab):len(slab)]})
-				onRecord()
+				add(core.Record{Key: key, Value: value})
 			case len(key) == 1 && len(value) == 8:
 				position = core.Position(binary.BigEndian.Uint64(value))
 			default:
@@ -184,9 +172,9 @@ func (s *pebbleStore) readAllRecords(limit *loadLimit, onRecord func()) (records
 		return errors.Join(err, iterator.Close())
 	})
 	if err != nil {
-		return nil, 0, err // an abandoned goroutine may still write to records
+		return 0, err
 	}
-	return records, position, nil
+	return position, nil
 }
 
 // diskTableSize returns the largest size of a table that suits the minimum free space.
@@ -228,13 +216,38 @@ func (s *pebbleStore) pebbleOptions(fs vfs.FS, readOnly bool, memory uint64) *pe
 	if s.isReplacement { // it need not survive a crash, and must not stall the commit loop
 		options.DisableWAL = true
 		options.MemTableStopWritesThreshold = math.MaxInt32
+	}
+	if s.onDamage != nil { // damage can block compactions until its repair, which would wait forever for a stopped commit
 		options.L0StopWritesThreshold = math.MaxInt32
 	}
 	// Writes wait for a flush that falls behind, and a flush syncs each of its files, so it should write few.
 	for level := range options.TargetFileSizes {
 		options.TargetFileSizes[level] = int64(tableSize)
 	}
+	if memory > 0 {
+		s.tuneForColdValues(options, memory)
+	}
 	return options
+}
+
+// filterBitsPerKey gives Bloom filters a false positive rate of 1%.
+const filterBitsPerKey = 10
+
+// tuneForColdValues adapts options to single reads, and to data that is many times larger than the memory.
+func (s *pebbleStore) tuneForColdValues(options *pebble.Options, memory uint64) {
+	if !options.ReadOnly && !s.isReplacement {
+		// The cache is for filters and indexes, since the node caches values itself. Pebble subtracts its two memtables.
+		options.CacheSize = int64(2*options.MemTableSize + max(cacheSize, memory/64))
+	}
+	options.Levels[0].FilterPolicy = bloom.FilterPolicy(filterBitsPerKey) // the other levels inherit it
+	// Each compaction of level 0 rewrites the level below. So small memtables must not make it more frequent, nor the
+	// tables of the lower levels more numerous.
+	const defaultThreshold = 4 // in half sublevels
+	threshold := defaultThreshold * int(s.room.tableSize/options.MemTableSize)
+	options.L0CompactionThreshold = min(threshold, sublevelsThatFit(memory, largeValueBytes))
+	for level := 1; level < len(options.TargetFileSizes); level++ {
+		options.TargetFileSizes[level] = int64(s.room.tableSize)
+	}
 }
 
 // fail records a fatal error. Only the first one is kept.
@@ -258,6 +271,10 @@ func (s *pebbleStore) err() error {
 // close closes the Pebble database, unless a fatal error has made that impossible.
 func (s *pebbleStore) close() error {
 	close(s.ending)
+	if !s.reads.close() {
+		s.stuck.Store(true)
+		return errors.Join(errReadHangs, s.health.Close())
+	}
 	if s.stuck.Load() {
 		return s.health.Close()
 	}

@@ -37,7 +37,8 @@ func (l *Log) rebuild(ctx context.Context, span pebble.KeyRange) error {
 	if err := l.betweenCommits(func() error { return l.openReplacement(ctx, span) }); err != nil {
 		return err
 	}
-	if err := l.refill(ctx, span); err != nil {
+	lost, err := l.refill(ctx, span)
+	if err != nil {
 		return err
 	}
 	// The source is ahead of the commits. The replacement is consistent once they have caught up with the last batch.
@@ -49,12 +50,21 @@ func (l *Log) rebuild(ctx context.Context, span pebble.KeyRange) error {
 				return nil
 			}
 			defer l.store.readers.Unlock()
+			if !l.store.reads.pause() {
+				return nil
+			}
+			defer l.store.reads.resume()
 			return l.switchToReplacement(ctx)
 		})
 		if err != nil {
 			return err
 		}
 	}
+	if len(lost) > 0 {
+		l.logger.Error("damage has destroyed values that were only on disk; the node copies them from its siblings, if it has any",
+			"values", len(lost))
+	}
+	l.scrub.source.Repaired(lost)
 	return nil
 }
 
@@ -74,6 +84,7 @@ func (l *Log) rebuildStep(ctx context.Context, f func() error) error {
 
 // openReplacement sets l.replacement to a database with the committed records outside span.
 func (l *Log) openReplacement(ctx context.Context, span pebble.KeyRange) (err error) {
+	l.uncopied = make(uncopiedKeys)
 	if bytes.Equal(span.Start, allKeys.Start) && bytes.Compare(span.End, allKeys.End) >= 0 {
 		l.replacement, err = openPebbleStore(l, replacementName, forWriting)
 		return err
@@ -108,41 +119,9 @@ func (l *Log) openCheckpointWithout(ctx context.Context, span pebble.KeyRange) e
 	return s.runUntilFatalError(func() error { return s.db.Excise(ctx, span) })
 }
 
-// refill copies the records of span from the source to the replacement. No commit comes between reading a batch and
-// writing it, so it never overwrites a newer record.
-func (l *Log) refill(ctx context.Context, span pebble.KeyRange) error {
-	next := l.scrub.source(span.Start, span.End)
-	pacer := writePacer{sublevels: l.replacement.sublevels}
-	unflushed := 0
-	for done := false; !done; {
-		var g commitGroup
-		err := l.rebuildStep(ctx, func() (err error) {
-			g.records, done, err = next()
-			l.writeToReplacement(&g)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		size := 0
-		for _, r := range g.records {
-			size += len(r.Key) + len(r.Value)
-		}
-		l.scrub.addProgress(size)
-		sleep(ctx, pacer.pauseBefore(size))
-		unflushed += size
-		if done || uint64(unflushed) >= l.replacement.memTableSize(l.maxMemory)/2 { // nothing else bounds its memtables
-			unflushed = 0
-			if err := l.replacement.flush(ctx); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // writeToReplacement writes g and the committed position. An error ends only the repair.
 func (l *Log) writeToReplacement(g *commitGroup) {
+	l.uncopied.apply(g)
 	s := l.replacement
 	if s == nil || s.err() != nil {
 		return
@@ -162,6 +141,7 @@ func (l *Log) discardReplacement() {
 	s := l.replacement
 	hasFailed := l.betweenCommits(func() error {
 		l.replacement = nil
+		l.uncopied = nil
 		return l.store.checkDirectory()
 	}) != nil
 	if hasFailed { // a commit may still be using s, and the next start may need the directories

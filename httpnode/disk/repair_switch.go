@@ -37,10 +37,10 @@ func (l *Log) reopenStore() error {
 	if err := s.runUntilFatalError(s.db.Close); err != nil {
 		l.logger.Warn("the damaged database did not close cleanly", "error", err.Error())
 	}
+	s.open.Store(false)
 	if err := s.err(); err != nil {
 		return err
 	}
-	s.open.Store(false)
 	s.wal.Store(nil)
 	for _, path := range s.written.paths() {
 		s.written.remove(path)

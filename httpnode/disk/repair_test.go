@@ -59,7 +59,8 @@ type repairedLog struct {
 	states   []map[string]string // by position
 	random   *rand.Rand
 	isBusy   bool // records change around each batch of the source
-	supplied int  // records that the source has returned
+	lost     []core.Record
+	supplied int // records that the source has returned
 }
 
 // withRepairedLog runs f on a log whose tables hold all kinds of records, and deletions of records in other tables.
@@ -73,7 +74,7 @@ func withRepairedLog(t *testing.T, f func(*testing.T, *repairedLog)) {
 		log, err := Open(dir, Options{FS: l.disk, MaxMemory: 64 << 20})
 		must(t, err)
 		must(t, log.SetProtections([]string{"client-tls"}))
-		log.RepairFrom(l.source)
+		log.RepairFrom(l)
 		l.appender, _, _ = begin(t, log)
 		defer func() { mustClose(t, log) }()
 		l.change(false, "a", "hvote", "hentry1", "hentry2", "x1")
@@ -126,7 +127,13 @@ func (l *repairedLog) flush() {
 	synctest.Wait()
 }
 
-func (l *repairedLog) source(from, to []byte) func() ([]core.Record, bool, error) {
+func (l *repairedLog) Repaired(lost []core.Record) {
+	l.model.Lock()
+	defer l.model.Unlock()
+	l.lost = lost
+}
+
+func (l *repairedLog) Scan(from, to []byte) func() ([]core.Record, bool, error) {
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(l.stateAt(l.appendedPosition()))), func(key string) bool {
 		return key < string(from) || key >= string(to) || !core.IsScannedRecord([]byte(key))
 	})
@@ -139,7 +146,7 @@ func (l *repairedLog) source(from, to []byte) func() ([]core.Record, bool, error
 		}
 		for _, key := range batch {
 			if value, ok := l.stateAt(l.appendedPosition())[key]; ok {
-				records = append(records, core.Record{Key: []byte(key), Value: []byte(value)})
+				records = append(records, coldIfPossible(core.Record{Key: []byte(key), Value: []byte(value)}))
 			}
 		}
 		l.supplied += len(records)

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/base/diskcheck"
 )
 
-// A node reads its files only when it starts, and by then the good copy in its memory is gone. So the scrubber reads
-// them while the node runs. One goroutine does all checks and repairs, in rounds.
+// A repair needs the keys in the node's memory, so damage must be found before the next start. The scrubber therefore
+// reads all files while the node runs. One goroutine does all checks and repairs, in rounds.
 
 const (
 	scrubBytesPerSecond = 4 << 20 // unless the check was requested, or damage is known

@@ -83,10 +83,14 @@ func (l *Log) tablesByFile() (map[string][]pebble.SSTableInfo, error) {
 	levels, err := l.store.db.SSTables()
 	tables := make(map[string][]pebble.SSTableInfo)
 	for _, table := range slices.Concat(levels...) {
-		name := l.nameInStore(table.BackingSSTNum.String() + ".sst")
+		name := l.nameOfTable(&table)
 		tables[name] = append(tables[name], table)
 	}
 	return tables, err
+}
+
+func (l *Log) nameOfTable(table *pebble.SSTableInfo) string {
+	return l.nameInStore(table.BackingSSTNum.String() + ".sst")
 }
 
 func (c *fileCheck) checkSmallFiles() {

@@ -70,7 +70,7 @@ func (l *Log) findUniqueWrites(ctx context.Context, name string, incarnation int
 		}
 		var v *store.Version
 		if err == nil {
-			v, err = c.old.Add(record)
+			v, err = addRecord(&c.old, record)
 		}
 		if v != nil {
 			err = c.add(ctx, v)
@@ -159,10 +159,12 @@ func (c *copyComparison) needsProbe(v *store.Version) bool {
 // isMissing reports whether the cluster is missing old, given the state of its key.
 func (c *copyComparison) isMissing(now clusterKey, old *store.Version) bool {
 	switch fate := c.fateOf(old); {
+	case now.version != nil && now.version.IsCold() && now.version.Cold == store.ColdValueOf(old.Value):
+		return true // this node has lost the value
 	case fate == replicated:
 		return false
 	case c.isForeign && now.version != nil: // the timestamps of two clusters are unrelated
-		return !bytes.Equal(now.version.Value, old.Value)
+		return now.version.ValueHash() != old.ValueHash()
 	case fate == presumed && now.version == nil && now.mayBeDropped:
 		return false
 	case fate == presumed && now.version != nil && now.version.Clock() >= old.Clock():

@@ -13,13 +13,22 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
+// addRecord is like state.Add, but returns a lost version as a cold one.
+func addRecord(state *core.StoredState, record core.Record) (*store.Version, error) {
+	lost := record.LostVersion()
+	if lost != nil {
+		return lost, nil
+	}
+	return state.Add(record)
+}
+
 // readState reads the records that precede the versions of keys, and reports whether there is any version.
 func readState(r pebble.Reader) (state core.StoredState, hasVersions bool, err error) {
 	for record, err := range recordsFrom(r, firstRecord) {
 		if err != nil {
 			return state, false, err
 		}
-		if v, err := state.Add(record); v != nil || err != nil {
+		if v, err := addRecord(&state, record); v != nil || err != nil {
 			return state, v != nil, err
 		}
 	}
@@ -34,7 +43,7 @@ func readStateWithWatermark(r pebble.Reader) (core.StoredState, error) {
 	return state, err
 }
 
-// addRecordTo passes the record with the given key, if there is one, to state.Add.
+// addRecordTo passes the record with the given key, if there is one, to addRecord.
 func addRecordTo(state *core.StoredState, r pebble.Reader, key []byte) (*store.Version, error) {
 	value, closer, err := r.Get(key)
 	switch {
@@ -43,7 +52,7 @@ func addRecordTo(state *core.StoredState, r pebble.Reader, key []byte) (*store.V
 	case err != nil:
 		return nil, err
 	}
-	v, err := state.Add(core.Record{Key: key, Value: bytes.Clone(value)})
+	v, err := addRecord(state, core.Record{Key: key, Value: bytes.Clone(value)})
 	return v, errors.Join(err, closer.Close())
 }
 

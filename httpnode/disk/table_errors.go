@@ -2,6 +2,8 @@ package disk
 
 import (
 	"fmt"
+	"runtime"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -12,16 +14,34 @@ import (
 )
 
 // onCorruption is called by any goroutine that reads a damaged table. Pebble repeats a failed compaction of level 0 at
-// once, before it creates a file, so throttleRetry does not slow it down.
+// once, before it creates a file, so throttleRetry does not slow it down. This pause does, but it must not delay a load.
 func (s *pebbleStore) onCorruption(info pebble.DataCorruptionInfo) {
 	if s.onDamage == nil {
 		s.fail(fmt.Errorf("%s: %w", info.Path, info.Details))
 		return
 	}
-	s.onDamage(info.Path, info.Details)
+	if s.checkDirectory() == nil { // otherwise every table is missing, and nothing can be repaired
+		s.onDamage(info.Path, info.Details)
+	}
+	if isInReadValue() {
+		return
+	}
 	end := time.Now().Add(retryInterval)
 	for time.Now().Before(end) && !s.room.aborts.Load() {
 		time.Sleep(rebuildPollInterval)
+	}
+}
+
+// isInReadValue reports whether readValue is on the stack. Pebble's event does not tell who has met the damage.
+func isInReadValue() bool {
+	var callers [64]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
+	for {
+		frame, more := frames.Next()
+		found := strings.HasSuffix(frame.Function, ".(*pebbleStore).readValue")
+		if found || !more {
+			return found
+		}
 	}
 }
 
@@ -62,17 +82,17 @@ func (f tableFile) ReadAt(p []byte, offset int64) (int, error) {
 	return n, err
 }
 
-// largeBlockSize exceeds the size of the footer, and of a block of small values.
-const largeBlockSize = 8 << 10
+// minCheckedSize exceeds the size of the footer, which has no checksum.
+const minCheckedSize = 128
 
-// checkedBlocks is a table that withholds large damaged blocks from Pebble, which reads one whole block at a time. After a
+// checkedBlocks is a table that withholds damaged blocks from Pebble, which reads one whole block at a time. After a
 // mismatch, Pebble searches for a flipped bit by computing up to 327,680 more checksums of the block. That cannot be
-// interrupted, and closing a database waits for it, as do the commits during a repair.
+// interrupted, and would delay loads, repairs, and closing the database.
 type checkedBlocks struct{ sstable.ReadableFile }
 
 func (f checkedBlocks) ReadAt(p []byte, offset int64) (int, error) {
 	n, err := f.ReadableFile.ReadAt(p, offset)
-	if n == len(p) && n >= largeBlockSize && !salvage.HasValidChecksum(p) {
+	if n == len(p) && n >= minCheckedSize && !salvage.HasValidChecksum(p) {
 		return 0, fmt.Errorf("the block at byte %d has a wrong checksum", offset)
 	}
 	return n, err

@@ -67,6 +67,7 @@ function showNode(s) {
 	else rows.push([s["disk-full"] ? "Free space (disk full)" : "Free disk space", bytes(s["disk-free-bytes"])]);
 	if (s["slowest-sync-seconds"]) rows.push(["Slowest recent sync", `${number(s["slowest-sync-seconds"] * 1000)} ms`]);
 	if (s["memory-most-bytes"]) rows.push(["Memory in use", `${bytes(s["memory-live-bytes"])} of ${bytes(s["memory-most-bytes"])}`]);
+	if (s["cold-values"]) rows.push(["Values", `${bytes(s["resident-value-bytes"])} cached, ${bytes(s["cold-value-bytes"])} only on disk`]);
 	pairs($("node"), rows);
 	showMembers(s.members);
 	noteChanges({

@@ -51,8 +51,10 @@ func Find(name string) (lab.System, error) {
 	switch system := findMixed(parts[0]); {
 	case findVolume(name) != nil:
 		return findVolume(name), nil
+	case findVolume(parts[0]) != nil && name == parts[0]+"+"+harness.ColdValues:
+		return findVolume(parts[0]).(volume.Scenario).WithColdValues(), nil
 	case findVolume(parts[0]) != nil:
-		return nil, fmt.Errorf("kvsim: the scenario %s takes no modifiers or parameters, got %q", parts[0], parts[1])
+		return nil, fmt.Errorf("kvsim: the scenario %s takes only the modifier %s, got %q", parts[0], harness.ColdValues, name)
 	case system != nil:
 		return system.(mixed.Scenario).WithParameters(parts[1:])
 	case strings.Contains(name, "="):

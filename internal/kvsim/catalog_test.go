@@ -28,7 +28,7 @@ func TestExemptionsAreDocumented(t *testing.T) {
 func TestSwarmRunsFewVolumeScenarios(t *testing.T) {
 	counts, swarm := make(map[string]int), Swarm().(lab.Swarm)
 	for seed := range uint64(6000) {
-		counts[swarm.Of(seed).Name()]++
+		counts[strings.TrimSuffix(swarm.Of(seed).Name(), "+cold-values")]++
 	}
 	for _, row := range volumeRows {
 		if n := counts[row.ID]; n > 20 || (n == 0) != row.Production {
@@ -74,7 +74,7 @@ func TestSwarmNamesTiers(t *testing.T) {
 		modifiers := strings.Split(name, "+")
 		tier, err := harness.TierAmong(modifiers)
 		lies := strings.Contains(name, "lying") || slices.Contains(modifiers, harness.Rollback)
-		if err != nil || tier == 0 && findVolume(name) == nil || lies && tier != harness.Disaster {
+		if err != nil || tier == 0 && findVolume(modifiers[0]) == nil || lies && tier != harness.Disaster {
 			t.Fatalf("seed %d runs %s: %v", seed, name, err)
 		}
 		counts[tier]++
@@ -95,7 +95,7 @@ func TestInvalidTiers(t *testing.T) {
 		"lying+safety":             "need the tier disaster",
 		"swarm+safety+rollback":    "need the tier disaster",
 		"mixed+safety+lying-disk":  "need the tier disaster",
-		"mixed+limits+service":     "takes only the modifiers storm, own-clocks, low-disks and revisions",
+		"mixed+limits+service":     "takes only the modifiers storm, own-clocks, low-disks, cold-values and revisions",
 		"mixed+regions=2+service":  "at least three regions",
 	} {
 		if _, err := Find(name); err == nil || !strings.Contains(err.Error(), want) {

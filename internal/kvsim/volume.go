@@ -6,7 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
-// The scenarios of package volume take neither modifiers nor parameters.
+// The scenarios of package volume take only the modifier cold-values.
 var volumeRows = []struct {
 	volume.Scenario
 	seeds   int
@@ -42,7 +42,12 @@ func pickVolume(seed uint64) lab.System {
 		return nil
 	}
 	for {
-		if row := volumeRows[draw.Below(uint64(len(volumeRows)))]; !row.Production {
+		row := volumeRows[draw.Below(uint64(len(volumeRows)))]
+		switch {
+		case row.Production:
+		case draw.Below(2) == 0:
+			return row.WithColdValues()
+		default:
 			return row.Scenario
 		}
 	}

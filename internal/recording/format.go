@@ -8,6 +8,7 @@
 //
 //	h  the header, which is first and occurs once
 //	r  a stored record that the machine starts with
+//	b  a change of the memory budget, for the inputs that follow
 //	i  an input
 //	n  the name of a request
 //	d  a digest of all the machine's outputs so far
@@ -34,6 +35,7 @@ const magic = "Sequitur recording, format 1\n"
 const (
 	headerItem = 'h' // JSON
 	recordItem = 'r'
+	budgetItem = 'b'
 	inputItem  = 'i'
 	nameItem   = 'n'
 	digestItem = 'd'
@@ -81,6 +83,14 @@ func (d *outputDigest) addOutput(out *core.Output) {
 		d.add(uint64(s.After))
 		d.add(uint64(s.Message.To))
 		d.add(s.Message.Epoch)
+	}
+	for _, load := range out.Loads {
+		d.add(load.ID)
+		for i := range load.Records {
+			for _, b := range load.Records[i].Key { // a reader may already be setting the value
+				d.add(uint64(b))
+			}
+		}
 	}
 	for i := range out.Replies {
 		r := &out.Replies[i]

@@ -330,7 +330,8 @@ func TestWholeInput(t *testing.T) {
 	}
 	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
 	in := core.Input{Kind: core.InputRequest, Full: true, Snapshotting: true, Memory: core.MemoryFull, Records: core.RecordsFull, Disk: core.DiskScarce,
-		OverShare: core.AccountPressure{Account: 7, Level: core.RecordsShort}, UnsentReplyBytes: 300, Request: request}
+		OverShare: core.AccountPressure{Account: 7, Level: core.RecordsShort}, UnsentReplyBytes: 300,
+		StoreBytes: 5000, ValueBytes: 400, Request: request}
 	n.step(core.Input{Kind: core.InputStop})
 	n.step(in)
 	n.close()

@@ -2,66 +2,82 @@ package recording
 
 import (
 	"bytes"
+	"cmp"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// redactValue returns meaningless JSON of the same length as value. A replay with redacted values behaves the same,
-// except for conditional writes, counters and sets, which depend on the contents of a value.
-func redactValue(value []byte) []byte {
-	switch len(value) {
-	case 0:
-		return nil
-	case 1:
-		return []byte("0")
+// newMask returns a function that returns meaningless JSON of the same length as a value, which a machine with the given
+// configuration may eject exactly if it may eject the value. A replay with redacted values behaves the same, except for
+// conditional writes, counters and sets, which depend on the contents of a value.
+func newMask(config core.Config) hidden.Mask {
+	minBytes := min(cmp.Or(config.Limits.MinColdBytes, store.DefaultMinColdBytes), store.DefaultMinColdBytes)
+	return func(value []byte) []byte {
+		v := store.Version{Value: value}
+		staysResident := config.StoreBytes > 0 && len(value) >= minBytes && !v.CanEject(minBytes)
+		switch {
+		case len(value) == 0:
+			return nil
+		case len(value) == 1:
+			return []byte("0")
+		case staysResident:
+			return bytes.Repeat([]byte("9"), len(value))
+		}
+		masked := bytes.Repeat([]byte("x"), len(value))
+		masked[0] = '"'
+		masked[len(masked)-1] = '"'
+		return masked
 	}
-	masked := bytes.Repeat([]byte("x"), len(value))
-	masked[0], masked[len(masked)-1] = '"', '"'
-	return masked
 }
 
 // redactMessage returns a redacted copy of message. The original is shared and must not be modified.
-func redactMessage(message *wire.Message) *wire.Message {
+func redactMessage(mask hidden.Mask, message *wire.Message) *wire.Message {
 	masked := *message
 	switch body := message.Body.(type) {
 	case *wire.Batch:
 		b := *body
-		b.Writes = hidden.Mask(redactValue).Versions(b.Writes)
+		b.Writes = mask.Versions(b.Writes)
 		masked.Body = &b
 	case *wire.State:
 		b := *body
-		b.Versions = hidden.Mask(redactValue).Versions(b.Versions)
+		b.Versions = mask.Versions(b.Versions)
 		masked.Body = &b
 	case *wire.Checksums:
 		b := *body
 		b.Sums = make([]uint64, len(b.Sums)) // they would confirm a guessed value
+		for i, sum := range body.Sums {
+			if sum == wire.MatchingSum {
+				b.Sums[i] = sum
+			}
+		}
 		masked.Body = &b
 	case *wire.Mismatches:
 		b := *body
-		b.Versions = hidden.Mask(redactValue).Versions(b.Versions)
+		b.Versions = mask.Versions(b.Versions)
 		masked.Body = &b
 	case *wire.LogAppend:
 		if body.Entry != nil {
 			b, entry := *body, *body.Entry
-			entry.Versions = hidden.Mask(redactValue).Versions(entry.Versions)
+			entry.Versions = mask.Versions(entry.Versions)
 			b.Entry, masked.Body = &entry, &b
 		}
 	case *wire.Forward:
 		b := *body
 		if b.Op == wire.OpPut { // a restore also imports idempotency records
-			b.Value = hidden.Mask(redactValue).Version(store.Version{Key: b.Key, Value: b.Value}).Value
+			b.Value = mask.Version(store.Version{Key: b.Key, Value: b.Value}).Value
 		} else {
-			b.Value = hidden.Mask(redactValue).Request(b.Op, b.Value)
+			b.Value = mask.Request(b.Op, b.Value)
 		}
 		masked.Body = &b
 	case *wire.Reply:
 		b := *body
 		if b.Status == wire.StatusAnswered {
-			b.Value = redactListingPart(b.Value)
+			b.Value = redactListingPart(mask, b.Value)
 		} else {
-			b.Value = hidden.Mask(redactValue).Reply(b.Value)
+			b.Value = mask.Reply(b.Value)
 		}
 		masked.Body = &b
 	}
@@ -70,14 +86,14 @@ func redactMessage(message *wire.Message) *wire.Message {
 
 // redactListingPart redacts the stored values in one shard's response to a key listing. value is that response, an
 // encoded wire.ListingPart.
-func redactListingPart(value []byte) []byte {
+func redactListingPart(mask hidden.Mask, value []byte) []byte {
 	part, err := wire.ReadPart(value)
 	if err != nil {
 		return nil // not a listing response
 	}
 	var masked []byte
 	for entry, ok := part.Next(); ok; entry, ok = part.Next() {
-		entry.Value = redactValue(entry.Value)
+		entry.Value = mask(entry.Value)
 		if entry.Deleted || entry.Dot.Seq != 0 {
 			masked = wire.AppendChange(masked, &entry)
 		} else {
@@ -85,7 +101,7 @@ func redactListingPart(value []byte) []byte {
 		}
 	}
 	for _, pending := range part.Pending {
-		masked = wire.AppendIntent(masked, hidden.Mask(redactValue).Pending(pending))
+		masked = wire.AppendIntent(masked, mask.Pending(pending))
 	}
 	if part.Traces != 0 {
 		masked = wire.AppendVersionKinds(masked, part.Traces)

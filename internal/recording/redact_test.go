@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -25,7 +26,7 @@ func TestHiddenPartsKeepAllButValues(t *testing.T) {
 		buf = wire.AppendVersionKinds(wire.AppendIntent(buf, (&hidden.Pending{Intent: kept, Current: &current}).Encode()), 2)
 		return wire.AppendPartEnd(buf, "up", true)
 	}
-	if got, want := redactListingPart(part(`"secret"`)), part(`"xxxxxx"`); !bytes.Equal(got, want) {
+	if got, want := redactListingPart(newMask(core.Config{}), part(`"secret"`)), part(`"xxxxxx"`); !bytes.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -41,6 +41,7 @@ type Replayer struct {
 
 	items  itemReader
 	last   previousInputFields
+	budget budgetFields
 	digest outputDigest
 }
 
@@ -122,6 +123,13 @@ func (p *Replayer) Next() (err error) {
 				return p.divergedError()
 			}
 			p.Digests++
+		case budgetItem:
+			r := codec.NewReader(payload)
+			p.budget.store += int(r.Int())
+			p.budget.values += int(r.Int())
+			if r.Close() != nil {
+				return fmt.Errorf("%w: the budget of input %d is malformed", ErrDamaged, p.Number+1)
+			}
 		case inputItem:
 			if err := p.decodeInput(payload); err != nil {
 				return fmt.Errorf("%w: recorded input %d is malformed", ErrDamaged, p.Number+1)
@@ -173,12 +181,16 @@ func (p *Replayer) decodeInput(payload []byte) error {
 	p.last.wall += unzigzag(r.Uint())
 	p.last.durable += core.Position(unzigzag(r.Uint()))
 	p.Input = core.Input{
-		Kind: core.InputKind(first & kindMask), Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
+		Kind: cmp.Or(core.InputKind(first&kindMask), core.InputLoaded),
+		Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
 		Snapshotting: first&inputSnapshotting != 0, Records: core.RecordPressure(second % (1 << shareShift)), Disk: core.DiskPressure(second &^ hasUnsentReplies >> diskShift),
 		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable, OverShare: share, UnsentReplyBytes: unsent,
+		StoreBytes: p.budget.store, ValueBytes: p.budget.values,
 	}
 	switch p.Input.Kind {
 	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:
+	case core.InputLoaded:
+		p.Input.Load = readLoad(&r)
 	case core.InputCancel:
 		p.Input.Request.ID = core.RequestID(r.Uint())
 	case core.InputRequest:
@@ -193,6 +205,17 @@ func (p *Replayer) decodeInput(payload []byte) error {
 		r.Fail()
 	}
 	return r.Close()
+}
+
+// readLoad decodes the result of a load, which ends its input.
+func readLoad(r *codec.Reader) *core.Load {
+	load := &core.Load{ID: r.Uint()}
+	for r.Remaining() > 0 && r.Err() == nil {
+		key := bytes.Clone(r.Bytes())
+		value := append([]byte(nil), r.Bytes()...) // nil if the read has failed
+		load.Records = append(load.Records, core.Record{Key: key, Value: value})
+	}
+	return load
 }
 
 // readRequest decodes a client request that appendRequest encoded.

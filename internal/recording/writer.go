@@ -23,7 +23,8 @@ const (
 // methods must be called in the order of the events.
 type Writer struct {
 	emit      func(block []byte) (next []byte) // consumes a block and returns a buffer for the next
-	redact    bool
+	mask      hidden.Mask                      // nil unless values are redacted
+	budget    budgetFields
 	block     []byte
 	item      []byte
 	last      previousInputFields // from the previous input
@@ -40,10 +41,16 @@ type previousInputFields struct {
 	durable core.Position
 }
 
+// budgetFields holds StoreBytes and ValueBytes of the latest input.
+type budgetFields struct{ store, values int }
+
 // NewWriter starts a recording of the machine that core.New creates from header and records. It passes each block to
 // emit, which returns a buffer for the next one.
 func NewWriter(header Header, records []core.Record, emit func(block []byte) (next []byte)) (*Writer, error) {
-	w := &Writer{emit: emit, redact: header.Hidden}
+	w := &Writer{emit: emit}
+	if header.Hidden {
+		w.mask = newMask(header.Machine)
+	}
 	header.Records = len(records)
 	header.Machine.MaxRelease = cmp.Or(header.Machine.MaxRelease, release.Formats)
 	text, err := json.Marshal(header)
@@ -52,17 +59,23 @@ func NewWriter(header Header, records []core.Record, emit func(block []byte) (ne
 	}
 	w.appendItem(headerItem, text)
 	for i := range records {
-		record := records[i]
-		if w.redact {
-			record = record.RedactValues(redactValue)
-		}
-		w.appendItem(recordItem, codec.AppendBytes(codec.AppendBytes(w.item[:0], record.Key), record.Value))
+		w.appendItem(recordItem, w.appendRecord(w.item[:0], records[i]))
 		if len(w.block) >= blockSize {
 			w.Flush()
 		}
 	}
 	w.Flush()
 	return w, nil
+}
+
+// Redacts reports whether the recording omits values. Inputs must then pass through core.Machine.PrepareRedaction.
+func (w *Writer) Redacts() bool { return w.mask != nil }
+
+func (w *Writer) appendRecord(b []byte, record core.Record) []byte {
+	if w.Redacts() {
+		record = record.RedactValues(w.mask)
+	}
+	return codec.AppendBytes(codec.AppendBytes(b, record.Key), record.Value)
 }
 
 // appendItem adds one item of the recording, such as an input or a digest, to the block of bytes that is emitted next.
@@ -86,8 +99,8 @@ const (
 	inputDiskFull     = 1 << 7
 	memoryShift       = 5
 	inputSnapshotting = 1 << 4
-	inputRecords      = 1 << 3 // a byte with the levels of Input.Records, OverShare and Disk follows
-	kindMask          = inputRecords - 1
+	inputRecords      = 1 << 3           // a byte with the levels of Input.Records, OverShare and Disk follows
+	kindMask          = inputRecords - 1 // core.InputLoaded, the eighth kind, is encoded as zero
 
 	shareShift       = 2 // in that second byte
 	diskShift        = 4
@@ -97,7 +110,8 @@ const (
 // RecordInput records an input. Call it before the machine's step, so that an input that causes a panic is recorded
 // too.
 func (w *Writer) RecordInput(in *core.Input) {
-	first := byte(in.Kind) | byte(in.Memory)<<memoryShift
+	w.recordBudget(budgetFields{store: in.StoreBytes, values: in.ValueBytes})
+	first := byte(in.Kind)&kindMask | byte(in.Memory)<<memoryShift
 	if in.Snapshotting {
 		first |= inputSnapshotting
 	}
@@ -124,22 +138,38 @@ func (w *Writer) RecordInput(in *core.Input) {
 	w.last = previousInputFields{wall: in.Wall, mono: in.Mono, durable: in.Durable}
 	switch in.Kind {
 	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:
+	case core.InputLoaded:
+		b = codec.AppendUint(b, in.Load.ID)
+		for _, record := range in.Load.Records {
+			b = w.appendRecord(b, record)
+		}
 	case core.InputCancel:
 		b = codec.AppendUint(b, uint64(in.Request.ID))
 	case core.InputRequest:
 		r := in.Request
-		if w.redact {
-			r.Value = hidden.Mask(redactValue).Request(r.Op, r.Value)
+		if w.Redacts() {
+			r.Value = w.mask.Request(r.Op, r.Value)
 		}
 		b = appendRequest(b, &r)
 	case core.InputMessage:
 		message := in.Message
-		if w.redact {
-			message = redactMessage(message)
+		if w.Redacts() {
+			message = redactMessage(w.mask, message)
 		}
 		b = wire.Append(b, message)
 	}
 	w.appendItem(inputItem, b)
+}
+
+// recordBudget records how the budget differs from that of the previous input, if it does.
+func (w *Writer) recordBudget(next budgetFields) {
+	if next == w.budget {
+		return
+	}
+	b := codec.AppendInt(w.item[:0], int64(next.store-w.budget.store))
+	b = codec.AppendInt(b, int64(next.values-w.budget.values))
+	w.appendItem(budgetItem, b)
+	w.budget = next
 }
 
 // appendRequest appends the encoding of a client request.

@@ -15,23 +15,48 @@ import (
 // mergedKey is the state of a key on all disks together.
 type mergedKey struct {
 	key       string
-	version   *store.Version   // nil if there is none
-	imported  core.BackupEntry // zero if there is none
-	doubtful  bool             // a later disk has no trace of the key, which was either deleted or lost
-	isSuspect bool             // its versions are all hidden, and an intact disk has none
+	version   *store.Version // nil if there is none; cold if its value is on no disk
+	readable  *store.Version // differs only if version is cold: an older one, or nil
+	imported  *storedImport  // nil if there is none
+	doubtful  bool           // a later disk has no trace of the key, which was either deleted or lost
+	isSuspect bool           // its versions are all hidden, and an intact disk has none
 }
 
-// entry returns the key's backup entry. ok is false if the key has no value.
-func (k *mergedKey) entry() (e core.BackupEntry, ok bool) {
-	v := k.version
-	if v == nil || k.imported.Time > v.Clock() {
-		return k.imported, k.imported.Time != 0 && !k.imported.Deleted
+// isImported reports whether the newest readable state of the key is its import.
+func (k *mergedKey) isImported() bool {
+	return k.imported != nil && !k.imported.isLost && (k.readable == nil || k.imported.Time > k.readable.Clock())
+}
+
+// isUnreadable reports whether every disk that had the key's newest value has lost it.
+func (k *mergedKey) isUnreadable() bool {
+	switch {
+	case k.imported != nil && (k.version == nil || k.imported.Time > k.version.Clock()):
+		return k.imported.isLost
+	case k.version == nil || !k.version.IsCold():
+		return false
 	}
+	return !k.isImported() || k.imported.Time < k.version.Clock()
+}
+
+// hasValue reports whether the newest readable state of the key is a value.
+func (k *mergedKey) hasValue() bool {
+	if k.isImported() {
+		return !k.imported.Deleted
+	}
+	return k.readable != nil && !k.readable.Deleted
+}
+
+// entry returns the backup entry of a key that has a value.
+func (k *mergedKey) entry() (e core.BackupEntry, err error) {
+	if k.isImported() {
+		return k.imported.read()
+	}
+	v := k.readable
 	e = core.BackupEntry{Key: v.Key, Value: v.Value, Time: v.Clock()}
 	if expires := v.Expires(); expires != 0 {
 		e.SetExpiry(expires)
 	}
-	return e, !v.Deleted
+	return e, nil
 }
 
 // forEachKey calls yield for each key on any disk, in byte order.
@@ -115,13 +140,27 @@ func (p *Plan) lookup(key string) *store.Version { return p.merge(key, p.copiesO
 // merge resolves the conflicts between the versions of a key as replicas do. copies has the version of each replica, or
 // nil.
 func (p *Plan) merge(key string, copies []*store.Version) *mergedKey {
-	k := &mergedKey{key: key, version: p.unapplied[key], imported: p.imports[key]}
+	k := &mergedKey{key: key, readable: p.unapplied[key], imported: p.imports[key]}
+	var lost *store.Version
 	for i, v := range copies {
 		if v == nil {
 			continue
 		}
-		if superseded := p.isSuperseded(i, copies); superseded != seen {
-			k.version, k.doubtful = mergeOptional(k.version, v), k.doubtful || superseded == possiblySeen
+		superseded := p.isSuperseded(i, copies)
+		k.doubtful = k.doubtful || superseded == possiblySeen
+		switch {
+		case superseded == seen:
+		case v.IsCold():
+			lost = mergeOptional(lost, v)
+		default:
+			k.readable = mergeOptional(k.readable, v)
+		}
+	}
+	k.version = k.readable
+	if lost != nil {
+		k.version = mergeOptional(k.readable, lost) // of equal versions, the first one wins
+		if !k.version.IsCold() {
+			k.readable = k.version
 		}
 	}
 	k.isSuspect = p.damage != nil && k.version != nil && p.isOnlyBehindGaps(key, copies)
@@ -177,7 +216,11 @@ func (p *Plan) isSuperseded(i int, copies []*store.Version) (result certainty) {
 }
 
 func isSameVersion(a, b *store.Version) bool {
-	return a.Dot == b.Dot && a.Clock() == b.Clock() && bytes.Equal(a.Value, b.Value) && string(a.Notes) == string(b.Notes)
+	isSameValue := bytes.Equal(a.Value, b.Value)
+	if a.IsCold() || b.IsCold() {
+		isSameValue = a.ValueHash() == b.ValueHash()
+	}
+	return a.Dot == b.Dot && a.Clock() == b.Clock() && isSameValue && string(a.Notes) == string(b.Notes)
 }
 
 // mergeOptional merges v into merged, which may be nil. The tombstone of an expired write wins against its value.

@@ -1,5 +1,6 @@
 // Package recovery merges the disks of stopped nodes into the keys of one backup, and reports the writes that may be
-// lost (SPEC §27). It only reads, and keeps only unapplied log entries, open transactions and imports in memory.
+// lost (SPEC §27). It only reads, and keeps only unapplied log entries, open transactions and the keys of imports in
+// memory.
 //
 // # Reading order
 //
@@ -9,6 +10,7 @@
 //	outdated.go      copies that the other disks show to be old
 //	merge.go         the version of a key on all disks, and keys whose tombstones are gone
 //	log_entries.go   unapplied entries of shard logs
+//	imports.go       the keys of unfinished restores
 //	transactions.go  resolving intents, and finding incomplete transactions
 //	report.go        Report: lost shards, missing members and disks that lag
 //	stale_ranges.go  the keys that damage may have affected
@@ -29,6 +31,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/base/keylist"
 )
 
 // Database is one set of a node's records.
@@ -71,7 +74,7 @@ type Plan struct {
 	damage   error               // names the first corrupt database
 
 	unapplied map[string]*store.Version   // the writes of log entries and committed intents, by key
-	imports   map[string]core.BackupEntry // the keys that an unfinished restore has yet to import
+	imports   map[string]*storedImport    // the keys that an unfinished restore has yet to import
 	reached   map[causal.ReplicaID]uint64 // caches survivingWrites
 	err       error                       // the first error of lookup
 }
@@ -88,10 +91,11 @@ func NewPlanForKeys(ctx context.Context, directories []Directory, progress func(
 }
 
 func newPlan(ctx context.Context, directories []Directory, progress func(), listsFinished bool) (*Plan, error) {
-	p := &Plan{unapplied: map[string]*store.Version{}, imports: map[string]core.BackupEntry{}, reached: map[causal.ReplicaID]uint64{}}
+	p := &Plan{unapplied: map[string]*store.Version{}, imports: map[string]*storedImport{}, reached: map[causal.ReplicaID]uint64{}}
 	p.listsFinished = listsFinished
 	p.Report.MissingShards, p.Report.Warnings = []string{}, []string{} // not null in JSON
 	p.Report.StaleRanges = []KeyRange{}
+	p.Report.UnreadableKeys = []keylist.Key{}
 	tick := func() error {
 		progress()
 		return ctx.Err()
@@ -188,36 +192,6 @@ func (p *Plan) addDirectory(replicas []*replica) error {
 	return nil
 }
 
-// addImports adds the keys that restores have yet to import.
-func (p *Plan) addImports() {
-	isRestoring := func(c *view.Configuration, life view.IncarnationID) bool {
-		return c.MemberOf(life) >= 0 && c.Members[c.MemberOf(life)].Restoring
-	}
-	for _, r := range p.replicas {
-		switch {
-		case len(r.imports) == 0 || p.newest == nil:
-		case r.mayLackPendingWrites() && r.readable > 0 && !p.mayBeImporting(r):
-			p.Report.warn("the keys of a backup in %s are left out, because the cluster shows no unfinished restore", r.Path)
-			continue // the deletions of these records may be lost
-		case r.Configuration == nil:
-			p.Report.warn("%s holds a restored backup, and has never joined the cluster; its keys are included, so omit it if it is unrelated", r.Path)
-		case p.newest.PartStage(r.Incarnation) == view.PartImported,
-			isRestoring(r.Configuration, r.Incarnation) && p.newest.MemberOf(r.Incarnation) >= 0 && !isRestoring(p.newest, r.Incarnation):
-			continue // the restore has ended since, and its keys may have been deleted
-		}
-		for _, e := range r.imports {
-			if e.Time > p.imports[e.Key].Time {
-				p.imports[e.Key] = e
-			}
-		}
-	}
-}
-
-func (p *Plan) mayBeImporting(r *replica) bool {
-	stage := p.newest.PartStage(r.Incarnation)
-	return p.newest.AwaitsRestore() || stage == view.PartHeld || stage == view.PartImporting
-}
-
 func (p *Plan) hasVersions() bool {
 	return slices.ContainsFunc(p.replicas, func(r *replica) bool { return r.readable > 0 && !r.held.IsEmpty() })
 }
@@ -238,8 +212,13 @@ func (p *Plan) noDataError() error {
 	return ErrNoData
 }
 
-// Damage returns an error that names the first corrupt database, if there is one.
-func (p *Plan) Damage() error { return p.damage }
+// Damage returns an error that names the first corrupt database or the first unreadable keys, if there are any.
+func (p *Plan) Damage() error {
+	if p.damage == nil && len(p.Report.UnreadableKeys) > 0 {
+		return errors.New(p.Report.describeUnreadableKeys())
+	}
+	return p.damage
+}
 
 // Keys calls yield with each key that has a value, in byte order, and with the idempotency records. It stops at the
 // first error.
@@ -248,17 +227,21 @@ func (p *Plan) Keys(ctx context.Context, yield func(*core.BackupEntry) error) er
 		if p.err != nil {
 			return p.err
 		}
-		if e, ok := k.entry(); ok && ctx.Err() == nil {
-			return yield(&e)
+		if !k.hasValue() || ctx.Err() != nil {
+			return ctx.Err()
 		}
-		return ctx.Err()
+		e, err := k.entry()
+		if err != nil {
+			return err
+		}
+		return yield(&e)
 	}
 	return p.forEachKey(true, func(k *mergedKey) error {
 		if k.version == nil || !shard.IsSystemKey(k.key) {
 			return emit(k)
 		}
 		for _, record := range hidden.RecordsForBackup(k.version, func(bool) uint32 { return openDecisionTTL }, p.lookup) {
-			if err := emit(&mergedKey{version: &record}); err != nil {
+			if err := emit(&mergedKey{readable: &record}); err != nil {
 				return err
 			}
 		}

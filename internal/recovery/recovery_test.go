@@ -299,7 +299,7 @@ func TestIdempotencyRecords(t *testing.T) {
 func TestExpiryTimeIsKept(t *testing.T) {
 	v, expires := write("k", "1", dot(1, 1), 10), hlc.At(12_500)
 	v.SetExpiry(v.Clock(), expires)
-	if e, ok := (&mergedKey{version: &v}).entry(); !ok || e.Time+hlc.At(1000*int64(e.TTL)) != hlc.EndOf(expires.Millis()) {
+	if e, err := (&mergedKey{readable: &v}).entry(); err != nil || e.Time+hlc.At(1000*int64(e.TTL)) != hlc.EndOf(expires.Millis()) {
 		t.Errorf("got %+v, want it to expire at the end of the millisecond of %v", e, expires)
 	}
 	c := newCluster(2, 1)
@@ -337,5 +337,47 @@ func TestCopyOfEarlierCluster(t *testing.T) {
 		if p.Report.Keys != test.keys {
 			t.Errorf("%s: recovered %d keys, want %d", test.name, p.Report.Keys, test.keys)
 		}
+	}
+}
+
+// withLost applies a version, and replaces its record as a repair does that cannot read it.
+func (d *testDisk) withLost(v store.Version) *testDisk {
+	return d.with(v).withLostRecord(core.Record{Key: core.VersionRecordKey(v.Key), Value: store.AppendVersion(nil, &v)})
+}
+
+func (d *testDisk) withLostRecord(r core.Record) *testDisk {
+	r.Value = r.AppendCold(nil)
+	d.records[string(r.Key)] = r.AsLost().Value
+	return d
+}
+
+func TestLostValues(t *testing.T) {
+	c := newCluster(2, 1)
+	large := fmt.Sprintf(`"%0100d"`, 1)
+	v := write("k", large, dot(1, 1), 2)
+	importing := newDisk(c, 2)
+	record := core.ImportRecord(1, &core.BackupEntry{Key: "k", Value: v.Value, Time: v.Clock()})
+	importing.records[string(record.Key)] = record.Value
+	for name, test := range map[string]struct {
+		other            *testDisk
+		want, unreadable string
+	}{
+		"same":      {newDisk(c, 2).with(v), "k=" + large, "[]"},
+		"import":    {importing, "k=" + large, "[]"},
+		"newer":     {newDisk(c, 2).with(write("k", "3", dot(2, 1), 3)), "k=3", "[]"},
+		"deleted":   {newDisk(c, 2).with(write("k", "", dot(2, 1), 3)), "", "[]"},
+		"older":     {newDisk(c, 2).with(write("k", "1", dot(2, 1), 1)), "k=1", "[k]"},
+		"counter":   {newDisk(c, 2).with(updated("k", dot(2, 1), 1, add(5))), "k=5", "[k]"},
+		"absent":    {newDisk(c, 2), "", "[k]"},
+		"also lost": {newDisk(c, 2).withLost(v), "", "[k]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, damaged := range []*testDisk{newDisk(c, 1).withLost(v), newDisk(c, 1).withLostRecord(record)} {
+				p := wantKeys(t, test.want, damaged, test.other)
+				if fmt.Sprint(p.Report.UnreadableKeys) != test.unreadable || (p.Damage() == nil) != (test.unreadable == "[]") {
+					t.Errorf("got the unreadable keys %q and the damage %v, want %s", p.Report.UnreadableKeys, p.Damage(), test.unreadable)
+				}
+			}
+		})
 	}
 }

@@ -35,7 +35,7 @@ type replica struct {
 	readable int           // the number of versions
 	latest   causal.Vector // the latest write of each replica id among its versions
 	open     []string      // the system keys that may hold intents or unfinished decisions
-	imports  []core.BackupEntry
+	imports  []*storedImport
 }
 
 // loadReplica reads all records of db.
@@ -77,7 +77,7 @@ func (r *replica) slotsIn(c *view.Configuration, matches func(*view.Assignment) 
 
 // addToState is like StoredState.Add, but a malformed record changes nothing.
 func (r *replica) addToState(record core.Record) (*store.Version, error) {
-	if v, err := new(core.StoredState).Add(record); v != nil || err != nil {
+	if v, err := decodeVersion(record); v != nil || err != nil {
 		return v, err
 	}
 	return r.Add(record)
@@ -89,14 +89,7 @@ func (r *replica) add(record core.Record) error {
 		return err
 	}
 	if v == nil {
-		e, isImport, err := core.BackupEntryOf(record)
-		if err != nil {
-			return errors.Join(core.ErrDamaged, err)
-		}
-		if isImport {
-			r.imports, r.Clock = append(r.imports, e), max(r.Clock, e.Time)
-		}
-		return nil
+		return r.addImport(record)
 	}
 	r.readable++
 	r.latest, r.Clock = r.latest.Raise(v.Dot), max(r.Clock, v.Clock())
@@ -127,9 +120,18 @@ func (r *replica) versions() iter.Seq2[*store.Version, error] {
 	}
 }
 
+// decodeVersion checks a record, and returns its version, if it has one. That is cold if its value is lost.
+func decodeVersion(record core.Record) (*store.Version, error) {
+	lost := record.LostVersion()
+	if lost != nil {
+		return lost, nil
+	}
+	return new(core.StoredState).Add(record)
+}
+
 // versionOf returns the version in a record, or nil.
 func versionOf(record core.Record) *store.Version {
-	v, _ := new(core.StoredState).Add(record) // loadReplica has handled the error
+	v, _ := decodeVersion(record) // loadReplica has handled the error
 	return v
 }
 
@@ -138,14 +140,24 @@ func (r *replica) lookup(key string) (v *store.Version, err error) {
 	if !r.held.Has(shard.SlotOf(key)) {
 		return nil, nil
 	}
-	want := core.VersionRecordKey(key)
-	for record, failed := range r.Records(want) {
-		if err = failed; err == nil && bytes.Equal(record.Key, want) {
-			v = versionOf(record)
+	record, err := r.readRecord(core.VersionRecordKey(key))
+	if record.Value == nil {
+		return nil, err
+	}
+	return versionOf(record), nil
+}
+
+// readRecord returns the record with the given key. Its value is nil if there is none.
+func (r *replica) readRecord(key []byte) (found core.Record, err error) {
+	found.Key = key
+	for record, failed := range r.Records(key) {
+		err = failed
+		if err == nil && bytes.Equal(record.Key, key) {
+			found.Value = bytes.Clone(record.Value)
 		}
 		break
 	}
-	return v, err
+	return found, err
 }
 
 // certainty is how well the disks prove that a replica has seen a write.

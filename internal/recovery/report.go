@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/internal/base/keylist"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
@@ -25,6 +26,9 @@ type Report struct {
 	StaleRanges   []KeyRange    `json:"stale-ranges"`   // the keys that may be missing, outdated, or back after a deletion
 	Warnings      []string      `json:"warnings"`
 	Transactions  []Transaction `json:"incomplete-transactions"`
+
+	// UnreadableKeys are missing or outdated, because a repair has found their values lost, and no other disk has them.
+	UnreadableKeys []keylist.Key `json:"unreadable-keys"`
 }
 
 // Disk describes one Database.
@@ -39,6 +43,15 @@ type Disk struct {
 
 func (r *Report) warn(format string, args ...any) {
 	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (r *Report) describeUnreadableKeys() string {
+	var examples []string
+	for _, key := range r.UnreadableKeys[:min(len(r.UnreadableKeys), maxExamples)] {
+		examples = append(examples, strconv.Quote(string(key)))
+	}
+	return fmt.Sprintf("disk damage has destroyed the latest value of %s, such as %s",
+		words.Counted(len(r.UnreadableKeys), "key"), words.List(examples))
 }
 
 func wallTime(t hlc.Time) time.Time {
@@ -66,7 +79,10 @@ type findings struct {
 }
 
 func (f *findings) add(p *Plan, k *mergedKey) {
-	if _, ok := k.entry(); ok {
+	if k.isUnreadable() {
+		p.Report.UnreadableKeys = append(p.Report.UnreadableKeys, keylist.Key(k.key))
+	}
+	if k.hasValue() {
 		f.keys++
 		if k.isSuspect {
 			p.Report.addStaleRange("", firstVersion+k.key, firstVersion+k.key+"\x00")
@@ -145,6 +161,9 @@ func (p *Plan) describe(found *findings) {
 		for _, skipped := range d.Skipped[:min(len(d.Skipped), maxListed)] {
 			report.warn("%s: skipped %s", r.Path, skipped)
 		}
+	}
+	if len(report.UnreadableKeys) > 0 {
+		report.warn("%s; these keys are missing or outdated, and kvnode recover --check --json lists all", report.describeUnreadableKeys())
 	}
 	lacksImports := func(r *replica) bool { return len(r.imports) > 0 && r.mayLackPendingWrites() }
 	if len(p.imports) > 0 && slices.ContainsFunc(p.replicas, lacksImports) {

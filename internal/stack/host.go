@@ -29,6 +29,9 @@ func (r *run) hasMemoryFaults() bool {
 	return slices.ContainsFunc(r.Faults, func(f netsim.Fault) bool { return f.Kind == netsim.ShortMemory || f.Kind == netsim.FillMemory })
 }
 
+// HasColdValues reports whether the nodes of a seed eject every value that they can.
+func HasColdValues(seed uint64) bool { return netsim.Seed(seed).Draw("cold values")%2 == 0 }
+
 // updateHost applies the current faults to the server's disk, and to the files that package guest reads.
 func (s *server) updateHost(now netsim.Clock, out *outbox) {
 	set := func(file string, exists bool, number int) {
@@ -51,6 +54,7 @@ func (s *server) updateHost(now netsim.Clock, out *outbox) {
 		ballast = shortBallast
 	}
 	set(remote.BallastFile, s.run.limitsMemory, ballast)
+	set(remote.BudgetFile, HasColdValues(s.run.Seed), 1)
 
 	// Like the random faults, aimed ones spare the bootstrap and the calls that check liveness.
 	set(remote.AimsFile, now.Mono >= workloadStart && now.Mono < s.run.faultsEnd(), 1)

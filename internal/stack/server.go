@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/stack/remote"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
@@ -134,6 +135,8 @@ func (s *server) noteOutput(at netsim.Time, line string) {
 		s.run.tally.Count(CountLowDisks, 1)
 	case strings.Contains(line, "memory is full: the node"):
 		s.run.tally.Count(CountLowMemory, 1)
+	case strings.Contains(line, remote.FirstLoadLine):
+		s.run.tally.Count(CountLoading, 1)
 	}
 	if _, text, _ := strings.Cut(line, " level="); at > formedBy && (strings.HasPrefix(text, "WARN") || strings.HasPrefix(text, "ERROR")) {
 		s.run.warnings = append(s.run.warnings, lab.TraceEntry{At: at, Text: name + " logs " + text})

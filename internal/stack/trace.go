@@ -176,6 +176,7 @@ const (
 	CountLowDisks   = "warnings of a full disk"
 	CountOutOfSpace = "exits because of a full disk"
 	CountLowMemory  = "warnings of full memory"
+	CountLoading    = "processes that loaded a cold value"
 	CountAimed      = "faults that began in a phase of the protocol"
 
 	CountStaleNames = "segments that were lost because of a cached address"
@@ -193,7 +194,7 @@ const (
 func Counts() []string {
 	return []string{
 		CountCalls, CountSucceeded, CountRequired, CountUnderFaults, CountRetried, CountFellBack, CountSteps, CountBackups, CountProcedures,
-		CountWaits, CountLowDisks, CountOutOfSpace, CountLowMemory, CountAimed, CountStaleNames, CountForeign,
+		CountWaits, CountLowDisks, CountOutOfSpace, CountLowMemory, CountLoading, CountAimed, CountStaleNames, CountForeign,
 		CountRebalanced, CountLearned, CountReleased, CountPatterns, CountIdlePatterns,
 	}
 }

@@ -23,7 +23,7 @@ func mix(h, x uint64) uint64 {
 
 // fingerprint returns the hash of a version. It covers the fields that isSame compares.
 func fingerprint(keyHash uint64, v *store.Version) uint64 {
-	h := mix(keyHash, xxhash.Sum64(v.Value))
+	h := mix(keyHash, v.ValueHash())
 	if v.IsCounterOrSet() {
 		return h
 	}
@@ -69,17 +69,41 @@ func checksums(s *store.Store, request *wire.Checksums, buckets int) []uint64 {
 	return sums
 }
 
+func matches(local, requested uint64) bool {
+	return requested == local || requested == wire.MatchingSum
+}
+
+func isAffordable(s *store.Store, request *wire.Checksums, keys int) bool {
+	affordable, _ := s.FirstSlots(&request.Slots, 2*keys)
+	return affordable == request.Slots
+}
+
+// Redact returns a request that gets the same response from s, but whose sums only tell which buckets match.
+func Redact(s *store.Store, request *wire.Checksums, keys int) *wire.Checksums {
+	redacted := *request
+	redacted.Sums = make([]uint64, len(request.Sums))
+	if !isAffordable(s, request, keys) {
+		return &redacted
+	}
+	for bucket, sum := range checksums(s, request, len(request.Sums)) {
+		if sum == request.Sums[bucket] {
+			redacted.Sums[bucket] = wire.MatchingSum
+		}
+	}
+	return &redacted
+}
+
 // Respond compares a sibling's checksums with s. The versions in the response take about size bytes at most.
 // A sibling that lags has few keys, so its request may cover far more than keys here. It must then request fewer slots.
 func Respond(s *store.Store, request *wire.Checksums, keys, size int) *wire.Mismatches {
 	response := &wire.Mismatches{ID: request.ID, Have: s.Applied().Clone()}
-	if affordable, _ := s.FirstSlots(&request.Slots, 2*keys); affordable != request.Slots {
+	if !isAffordable(s, request, keys) {
 		fewer, _ := s.FirstSlots(&request.Slots, keys)
 		response.MaxSlots = uint64(fewer.Len())
 		return response
 	}
 	sums := checksums(s, request, len(request.Sums))
-	if slices.Equal(sums, request.Sums) {
+	if slices.EqualFunc(sums, request.Sums, matches) {
 		return response
 	}
 	type candidate struct {
@@ -88,7 +112,8 @@ func Respond(s *store.Store, request *wire.Checksums, keys, size int) *wire.Mism
 	}
 	var candidates []candidate
 	scan(s, request, func(key []byte, hash uint64, v *store.Version) {
-		if bucket := hash % uint64(len(sums)); sums[bucket] != request.Sums[bucket] {
+		bucket := hash % uint64(len(sums))
+		if !matches(sums[bucket], request.Sums[bucket]) {
 			candidates = append(candidates, candidate{hash, *v})
 			candidates[len(candidates)-1].version.Key = string(key)
 		}

@@ -19,7 +19,7 @@ type Replica struct {
 
 // judge compares the local version of a key with theirs, which a sibling held when its applied vector in that slot was
 // have. It returns the version that must replace the local one, or nil. If one side has yet to receive a write of the
-// key, decided is false.
+// key, or the verdict depends on a cold value (see NeededValues), decided is false.
 func (r *Replica) judge(theirs *store.Version, have causal.Vector) (repair *store.Version, decided bool) {
 	slot, watermark := shard.SlotOf(theirs.Key), r.Watermark.Clock
 	mine, _ := r.Store.Lookup(theirs.Key)
@@ -35,10 +35,31 @@ func (r *Replica) judge(theirs *store.Version, have causal.Vector) (repair *stor
 	case mine == nil:
 		return theirs, true
 	}
-	if repair = reconcile(mine, theirs); isSame(repair, mine) {
+	repair = reconcile(mine, theirs)
+	if repair == nil {
+		return nil, false
+	}
+	if isSame(repair, mine) {
 		return nil, true // the sibling's own pass repairs its copy
 	}
 	return repair, true
+}
+
+// NeededValues returns the local versions whose values must be resident to judge a sibling's versions. There are none
+// unless a loss of data has given two writes the same dot and timestamp.
+func (r *Replica) NeededValues(versions []store.Version) (needed []*store.Version) {
+	for i := range versions {
+		theirs := &versions[i]
+		mine, _ := r.Store.Lookup(theirs.Key)
+		if mine != nil && compareWrites(mine, theirs) == 0 && !isSame(mine, theirs) {
+			needed = append(needed, mine)
+		}
+	}
+	return needed
+}
+
+func compareWrites(a, b *store.Version) int {
+	return cmp.Or(cmp.Compare(a.Clock(), b.Clock()), a.Compare(b))
 }
 
 // covers reports whether an owner with the applied vector have has received all writes of v.
@@ -56,19 +77,34 @@ func (r *Replica) lacks(slot shard.Slot, have, need causal.Vector) bool {
 // metadata of a counter or set depends on the order of merging.
 func isSame(a, b *store.Version) bool {
 	hasExpired := a.TTL != 0 && b.TTL != 0 && a.Deleted != b.Deleted
-	if !hasExpired && (a.Deleted != b.Deleted || !bytes.Equal(a.Value, b.Value)) {
+	if !hasExpired && (a.Deleted != b.Deleted || !haveSameValue(a, b)) {
 		return false
 	}
 	return a.IsCounterOrSet() || b.IsCounterOrSet() || a.Dot == b.Dot && a.Clock() == b.Clock() && a.Expires() == b.Expires()
 }
 
+func haveSameValue(a, b *store.Version) bool {
+	if a.IsCold() || b.IsCold() {
+		return a.ValueSize() == b.ValueSize() && a.ValueHash() == b.ValueHash()
+	}
+	return bytes.Equal(a.Value, b.Value)
+}
+
 // reconcile returns the version on which two replicas converge, whichever of them computes it. The usual rules for
 // conflicts are not enough: they assume that a dot names one write, and that a replica's later writes have higher dots.
+//
+// All releases break the last tie by the encodings. reconcile returns nil if that needs a cold value.
 func reconcile(a, b *store.Version) *store.Version {
 	if a.IsCounterOrSet() || b.IsCounterOrSet() {
 		a, b = store.MergeVersions(a, b), store.MergeVersions(b, a)
 	}
-	order := cmp.Or(cmp.Compare(a.Clock(), b.Clock()), a.Compare(b), bytes.Compare(store.AppendVersion(nil, a), store.AppendVersion(nil, b)))
+	order := compareWrites(a, b)
+	if order == 0 && a != b {
+		if a.IsCold() || b.IsCold() {
+			return nil
+		}
+		order = bytes.Compare(store.AppendVersion(nil, a), store.AppendVersion(nil, b))
+	}
 	if order < 0 {
 		return b
 	}

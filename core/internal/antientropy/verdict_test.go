@@ -6,6 +6,41 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
+func TestColdValueIsNeededOnlyForTie(t *testing.T) {
+	mine := write(2, "k", `"b"`)
+	for _, test := range []struct {
+		name           string
+		theirs         *store.Version
+		isTie, repairs bool
+	}{
+		{"equal", mine, false, false},
+		{"older", write(1, "k", `"c"`), false, false},
+		{"newer", write(3, "k", `"a"`), false, true},
+		{"loser of a reused dot", write(2, "k", `"a"`), true, false},
+		{"winner of a reused dot", write(2, "k", `"c"`), true, true},
+	} {
+		r := newReplica(3, mine)
+		r.Store.SetLimits(store.Limits{MinColdBytes: 1})
+		r.Store.Eject(1, 1, func([]byte) bool { return false })
+		cold, _ := r.Store.Lookup("k")
+		if !cold.IsCold() || fingerprint(1, cold) != fingerprint(1, mine) {
+			t.Fatalf("%+v is not cold, or has another fingerprint", cold)
+		}
+		needed := r.NeededValues([]store.Version{*test.theirs})
+		repair, decided := r.judge(test.theirs, upTo(3).Vector)
+		if decided == test.isTie || (len(needed) > 0) != test.isTie {
+			t.Errorf("%s: decided is %t, and %d values are needed", test.name, decided, len(needed))
+		}
+		if test.isTie {
+			r.Store.Warm("k", mine.Value, true)
+			repair, _ = r.judge(test.theirs, upTo(3).Vector)
+		}
+		if (repair != nil) != test.repairs {
+			t.Errorf("%s: the repair is %+v", test.name, repair)
+		}
+	}
+}
+
 func TestJudge(t *testing.T) {
 	first := write(1, "k", "1")
 	second := write(2, "k", "2")

@@ -56,7 +56,7 @@ func (e *evaluation) admitCommand(changes ...wire.Change) bool {
 }
 
 // admitChange admits a change with the given effect if there is enough disk space and memory for it.
-func (e *evaluation) admitChange(change *wire.Change, current *store.Version, effect *wire.Effect) bool {
+func (e *evaluation) admitChange(change *wire.Change, current keyState, effect *wire.Effect) bool {
 	e.addsData = e.addsData || addsData(change, current, effect)
 	isDropped := e.in.Memory == Full && e.isPlain() && effect.Status == wire.StatusReplaced // by full replicas
 	switch {

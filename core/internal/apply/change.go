@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"bytes"
 	"slices"
 	"strconv"
 
@@ -26,22 +25,21 @@ func (e *evaluation) advanceForLeases(changes []wire.Change) {
 
 // evaluate returns the version that a change writes if its key has the version current, and the effect to report to
 // the client.
-func (e *evaluation) evaluate(change *wire.Change, current *store.Version) (next store.Version, effect wire.Effect) {
-	exists := hasValue(current)
-	found := e.describe(wire.StatusUnmet, current) // the effect of a failure
+func (e *evaluation) evaluate(change *wire.Change, current keyState) (next store.Version, effect wire.Effect) {
+	exists := current.exists()
+	found := e.describeWithoutValue(current)
 	effect.Status = wire.StatusCreated
 	if exists {
 		effect.Status = wire.StatusReplaced
 	}
-	if !change.AcceptsRevision(found.Revision) || !change.ConditionsHold(exists, found.Value) {
-		return next, found
+	if !change.AcceptsRevision(found.Revision) || !e.conditionsHold(change, current) {
+		return next, e.describe(wire.StatusUnmet, current)
 	}
 	if change.Previous {
-		if len(found.Value) > wire.MaxPreviousBytes {
-			found.Status = wire.StatusUnfit
-			return next, found
+		effect.Value = e.valueOf(current)
+		if len(effect.Value) > wire.MaxPreviousBytes {
+			return next, e.describe(wire.StatusUnfit, current)
 		}
-		effect.Value = found.Value
 	}
 	next.Key = change.Key
 	next.Value = change.Value
@@ -62,29 +60,36 @@ func (e *evaluation) evaluate(change *wire.Change, current *store.Version) (next
 		if !exists {
 			return next, wire.Effect{Status: wire.StatusNotFound}
 		}
-		next.Value = current.Value // a counter or set that expires has no state
+		next.Value = e.valueOf(current) // a counter or set that expires has no state
 	case wire.Acquire:
 		next.Value = wire.LeaseValue(uint64(e.time>>leaseBits), change.Value)
 		effect.Value = next.Value
 	case wire.Add, wire.Amend:
-		found.Status = e.update(change, current, &next, &effect)
-		if found.Status != 0 {
-			return next, found
+		failure := e.update(change, current, &next, &effect)
+		if failure != 0 {
+			return next, e.describe(failure, current)
 		}
 	default:
-		return next, found
+		return next, e.describe(wire.StatusUnmet, current)
 	}
 	e.setExpiry(&next, change, effect.Expires)
-	e.passOnReceipts(&next, current)
+	e.passOnReceipts(&next, current.Version)
 	return next, effect
 }
 
 // describe returns an effect that shows the value of v, if it has one.
-func (e *evaluation) describe(status wire.Status, v *store.Version) wire.Effect {
-	if !hasValue(v) {
-		return wire.Effect{Status: status}
+func (e *evaluation) describe(status wire.Status, v keyState) wire.Effect {
+	effect := e.describeWithoutValue(v)
+	effect.Status = status
+	effect.Value = e.valueOf(v)
+	return effect
+}
+
+func (e *evaluation) describeWithoutValue(v keyState) wire.Effect {
+	if !v.exists() {
+		return wire.Effect{}
 	}
-	return wire.Effect{Status: status, Value: v.Value, Expires: v.Expires(), Revision: e.revisionOf(v)}
+	return wire.Effect{Expires: v.Expires(), Revision: e.revisionOf(v.Version)}
 }
 
 // revisionOf returns the revision to report for v. It is zero for a tombstone, and while a member may be unable to decode it.
@@ -108,7 +113,7 @@ func statusIfExists(exists bool, status wire.Status) wire.Status {
 //
 // If the key expires, next has no state. Replicas reach an expiry at different moments, so they could not agree on which
 // concurrent updates it has removed. Instead, only commands update such a key, and each replaces the whole value.
-func (e *evaluation) update(change *wire.Change, current, next *store.Version, effect *wire.Effect) wire.Status {
+func (e *evaluation) update(change *wire.Change, current keyState, next *store.Version, effect *wire.Effect) wire.Status {
 	if effect.Expires != 0 && e.isPlain() {
 		return wire.StatusUnfit // the coordinator sends it again as a command
 	}
@@ -140,11 +145,11 @@ func (e *evaluation) update(change *wire.Change, current, next *store.Version, e
 }
 
 // add is the part of update for a counter.
-func (e *evaluation) add(change *wire.Change, current *store.Version, state *merge.State) wire.Status {
+func (e *evaluation) add(change *wire.Change, current keyState, state *merge.State) wire.Status {
 	before := state.Sum()
 	sum := before + change.Amount
 	// Merged increments can leave the valid range, and later ones may return to it.
-	isUsable := current != nil && current.IsCounterOrSet() || -wire.MaxCount <= before && before <= wire.MaxCount
+	isUsable := current.Version != nil && current.IsCounterOrSet() || -wire.MaxCount <= before && before <= wire.MaxCount
 	overflows := sum > max(before, wire.MaxCount) || sum < min(before, -wire.MaxCount)
 	switch {
 	case state.Kind() == merge.Set || !isUsable || overflows:
@@ -181,9 +186,9 @@ func (e *evaluation) mark() merge.Mark {
 }
 
 // stateOf returns the version v as the state of a counter or set. ok is false if its value cannot be used as either.
-func (e *evaluation) stateOf(v *store.Version, action wire.Action) (state merge.State, ok bool) {
+func (e *evaluation) stateOf(v keyState, action wire.Action) (state merge.State, ok bool) {
 	switch {
-	case v == nil:
+	case v.Version == nil:
 		return merge.State{Since: e.view.Watermark.Clock}, true
 	case v.IsCounterOrSet() && !(v.Deleted && v.TTL != 0 && action == wire.Add): // a counter can replace an expired set
 		state = v.State()
@@ -194,10 +199,10 @@ func (e *evaluation) stateOf(v *store.Version, action wire.Action) (state merge.
 		return state, true
 	case v.Deleted:
 		return merge.State{Floor: v.Rank()}, true
-	case len(v.Value) > e.in.Limits.MaxSetBytes:
+	case v.ValueSize() > e.in.Limits.MaxSetBytes:
 		return state, false
 	default:
-		return merge.Found(v.Rank(), v.Value)
+		return merge.Found(v.Rank(), e.valueOf(v))
 	}
 }
 
@@ -208,11 +213,11 @@ func writesKey(change *wire.Change, effect *wire.Effect) bool {
 
 // addsData reports whether a change with the given effect needs more memory. Deletions, removals from a set, renewals of
 // a lease and changes of a time to live do not.
-func addsData(change *wire.Change, current *store.Version, effect *wire.Effect) bool {
+func addsData(change *wire.Change, current keyState, effect *wire.Effect) bool {
 	if effect.Status != wire.StatusReplaced {
 		return effect.Status == wire.StatusCreated
 	}
 	removes := change.Action == wire.Amend && len(change.Insert) == 0 && (current.IsCounterOrSet() || current.TTL != 0)
-	renews := change.Action == wire.Put && change.TTL != 0 && change.NeedsQuorum() && bytes.Equal(change.Value, current.Value)
+	renews := change.Action == wire.Put && change.TTL != 0 && change.NeedsQuorum() && current.seemsToHold(change.Value)
 	return !removes && !renews && change.Action != wire.Touch
 }

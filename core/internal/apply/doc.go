@@ -19,6 +19,7 @@
 //	result.go             Result and Reply
 //	validate.go           the writes that a coordinator rejects without reading any key
 //	evaluation.go         Run; reading keys, and numbering the writes
+//	values.go             reading a value, which may be cold
 //	change.go             the effect of one change on one key
 //	single.go             a write of one key, plain or logged; imports
 //	admit.go              the checks that can reject a write, in order

@@ -29,6 +29,7 @@ func Run(in *Input, keys *View, request *Request, out *Result) {
 	default:
 		e.runLoggedStep()
 	}
+	e.discardIfCold()
 	if out.Verdict != Done {
 		out.Writes = slices.Delete(out.Writes, 0, len(out.Writes))
 	}
@@ -51,6 +52,7 @@ type evaluation struct {
 	context     causal.Context // see Result.Context
 	ownsContext bool           // context no longer shares memory with the request
 	addsData    bool           // one of the changes does
+	coldReads   int            // the calls of valueOf that have found a cold value
 	tables      []changedTable
 }
 
@@ -113,18 +115,18 @@ func mergeInto(here, v *store.Version) *store.Version {
 	return store.MergeVersions(here, v)
 }
 
-// peek returns the version that a client's key has for the request, or nil, and ignores expiry. The version is valid
+// peek returns the version that a client's key has for the request, and ignores expiry. The version is valid
 // until the next peek or read.
-func (e *evaluation) peek(key string) *store.Version {
+func (e *evaluation) peek(key string) keyState {
 	stored, position := e.view.Store.LookupInto(key, &e.out.current)
 	e.out.After = max(e.out.After, position)
-	return WithCommitted(e.request.Committed, key, e.withUnapplied(key, stored))
+	return keyState{Version: WithCommitted(e.request.Committed, key, e.withUnapplied(key, stored))}
 }
 
 // read is like peek, but returns a tombstone for an expired value. A request with a quorum depends on all that it reads.
 // A plain write does not, so that its readers need not wait for the value that it has overwritten.
-func (e *evaluation) read(key string) *store.Version {
-	v := e.peek(key)
+func (e *evaluation) read(key string) keyState {
+	v := e.peek(key).Version
 	if v != nil && v.ExpiredBy(e.now) {
 		v = v.ExpiryTombstone()
 		if e.isPlain() { // only the node's clocks record this expiry
@@ -142,7 +144,7 @@ func (e *evaluation) read(key string) *store.Version {
 	if v != nil && v.Deleted && v.TTL != 0 {
 		e.observeExpiry(v.Expires())
 	}
-	return v
+	return keyState{Version: v}
 }
 
 func hasValue(v *store.Version) bool { return v != nil && !v.Deleted }
@@ -248,7 +250,10 @@ func (e *evaluation) respondWithVersion(status wire.Status, v *store.Version) {
 		return
 	}
 	e.out.Verdict = Done
-	e.out.Reply.Describe(status, v)
+	e.out.Reply.describeWithoutValue(status, v)
+	if e.step == nil && showsValue(status) { // the value of the reply to a step is its outcome
+		e.out.Reply.Value = e.valueOf(keyState{Version: v})
+	}
 }
 
 // reject ends the request without an effect.

@@ -117,13 +117,20 @@ func (e *evaluation) mayRenewBeside(v *store.Version, change *wire.Change) bool 
 		return false
 	}
 	current := e.peek(change.Key)
-	if current == nil || !wire.IsLeaseValue(current.Value) {
+	if !current.exists() || hidden.IntentOf(v).Writes {
 		return false
 	}
-	keepsValue := change.Action == wire.Touch || change.Action == wire.Put && bytes.Equal(change.Value, current.Value)
 	extends := e.now < current.Expires() && current.Expires() < e.expiryAfter(change.TTL)
 	// Since the check, a log can have written only renewals, but a plain write may have changed the value.
 	c := e.in.Configuration
 	wasChecked := c.Log(current.Dot.Replica) != nil || hidden.Within(c, new(v.Context.Unpack()), current.Dot)
-	return keepsValue && extends && wasChecked
+	return extends && wasChecked && e.keepsLease(change, current)
+}
+
+// keepsLease reports whether an existing key is a lease, and a change leaves its value as it is.
+func (e *evaluation) keepsLease(change *wire.Change, current keyState) bool {
+	if change.Action == wire.Put {
+		return wire.IsLeaseValue(change.Value) && current.seemsToHold(change.Value) && bytes.Equal(change.Value, e.valueOf(current))
+	}
+	return change.Action == wire.Touch && wire.IsLeaseValue(e.valueOf(current))
 }

@@ -49,7 +49,7 @@ func (e *evaluation) readKey() {
 		return
 	}
 	v := e.read(e.request.Key)
-	e.respondWithVersion(statusIfExists(hasValue(v), wire.StatusFound), v)
+	e.respondWithVersion(statusIfExists(v.exists(), wire.StatusFound), v.Version)
 }
 
 // readKeys reads several keys of this shard at one position of its log.
@@ -89,22 +89,24 @@ func (e *evaluation) readEntries(reading *hidden.Reading) (read *Read, expires h
 	read = &Read{}
 	for _, key := range e.step.Keys {
 		v := e.read(key)
-		reading.Versions = appendVersionID(reading.Versions, v)
-		if v == nil {
+		reading.Versions = appendVersionID(reading.Versions, v.Version)
+		if v.Version == nil {
 			reading.Collected = e.view.Watermark.Vector.Get(e.in.Next.Replica)
 		}
-		if !hasValue(v) {
+		if !v.exists() {
 			continue
 		}
 		at := v.Expires()
 		if at != 0 && (expires == 0 || at < expires) {
 			expires = at
 		}
-		read.Bytes += len(key) + len(v.Value)
+		read.Bytes += len(key) + v.ValueSize()
 		if read.Bytes <= e.step.Query.Bytes {
-			read.Entries = append(read.Entries, wire.Entry{Key: []byte(key), Value: v.Value, Expires: at, Clock: e.revisionOf(v)})
+			entry := wire.Entry{Key: []byte(key), Value: e.valueOf(v), Expires: at, Clock: e.revisionOf(v.Version)}
+			read.Entries = append(read.Entries, entry)
 		} else {
 			read.Entries = nil
+			e.forgetValues()
 		}
 	}
 	return read, expires

@@ -27,7 +27,7 @@ func (e *evaluation) findEarlierReceipt(r *record) {
 			r.version = v
 		}
 	}
-	current := e.peek(e.request.Key)
+	current := e.peek(e.request.Key).Version
 	inherited, ok := hidden.Find(e.inheritedReceipts(current), cmp.Or(e.step.OldID, e.step.ID))
 	if ok && !r.receipt.Wrote() {
 		r.receipt = inherited

@@ -21,6 +21,7 @@ const (
 	Locked                         // the command must wait for a key
 	Missing                        // the command must wait for the write Result.Missing
 	NeedsQuorum                    // the plain write should run as a command, if there is a quorum
+	Cold                           // the request must run again once all of Result.Used is resident
 )
 
 // Resource is something that a write needs from its node.
@@ -65,6 +66,8 @@ type Result struct {
 
 	// Expired lists the expiries that the request has observed. The node must advance its clocks past them.
 	Expired []Expiry
+	// Used lists the versions whose values the request has read, whether they are cold or resident.
+	Used []store.Version
 	// After is the position in the store of the state that the request has read.
 	After uint64
 	// ReadUnapplied reports that the reply rests on an entry that may not be committed.
@@ -90,10 +93,13 @@ func (r *Result) reset() {
 	clear(r.Writes)
 	writes := r.Writes[:0]
 	expired := r.Expired[:0]
+	clear(r.Used)
+	used := r.Used[:0]
 	vector := r.vector
 	*r = Result{}
 	r.Writes = writes
 	r.Expired = expired
+	r.Used = used
 	r.vector = vector
 }
 
@@ -116,8 +122,23 @@ type Reply struct {
 	Reason  string
 }
 
-// Describe fills an empty reply with a status and a description of v.
+// Describe fills an empty reply with a status and a description of v. It panics if that would show a cold value.
 func (r *Reply) Describe(status wire.Status, v *store.Version) {
+	r.describeWithoutValue(status, v)
+	if !showsValue(status) {
+		return
+	}
+	if v.IsCold() {
+		panic("apply: cannot reply with a value that is cold")
+	}
+	r.Value = v.Value
+}
+
+func showsValue(status wire.Status) bool {
+	return status == wire.StatusFound || status == wire.StatusUnmet
+}
+
+func (r *Reply) describeWithoutValue(status wire.Status, v *store.Version) {
 	r.Status = status
 	r.Context = v.Context
 	r.Joined = v.IsCounterOrSet()
@@ -131,9 +152,6 @@ func (r *Reply) Describe(status wire.Status, v *store.Version) {
 		r.Context = causal.Pack(context)
 	default:
 		r.Expires = v.Expires()
-	}
-	if status == wire.StatusFound || status == wire.StatusUnmet {
-		r.Value = v.Value
 	}
 }
 

@@ -27,7 +27,7 @@ func (e *evaluation) writeKey(change *wire.Change) {
 	}
 	next, effect := e.evaluate(change, current)
 	if effect.Status == wire.StatusUnmet && effect.Value != nil {
-		e.out.LostTo = current
+		e.out.LostTo = current.Version
 	}
 	writes := IsWrite(effect.Status)
 	if !e.admitChange(change, current, &effect) || hasID && !e.admitRecord(e.addsData, effect) {
@@ -35,7 +35,7 @@ func (e *evaluation) writeKey(change *wire.Change) {
 	}
 
 	restsOnCurrent := change.IsUpdate() || hasID && !writes
-	if e.isPlain() && current != nil && restsOnCurrent {
+	if e.isPlain() && current.Version != nil && restsOnCurrent {
 		e.dependOn(current.Context)
 	}
 	if !e.isPlain() && effect.Failed() {
@@ -51,12 +51,12 @@ func (e *evaluation) writeKey(change *wire.Change) {
 }
 
 // respondWithEffect ends a write of one key. The reply describes the first new version, or current if there is none.
-func (e *evaluation) respondWithEffect(status wire.Status, effect *wire.Effect, current *store.Version) {
+func (e *evaluation) respondWithEffect(status wire.Status, effect *wire.Effect, current keyState) {
 	written := e.stamp()
 	if len(written) > 0 {
-		current = &written[0]
+		current.Version = &written[0]
 	}
-	e.respondWithVersion(status, current)
+	e.respondWithVersion(status, current.Version)
 	if e.step != nil {
 		e.out.Reply.Value = EncodeOutcome(effect, false)
 		e.out.Reply.Expires = 0
@@ -65,8 +65,8 @@ func (e *evaluation) respondWithEffect(status wire.Status, effect *wire.Effect, 
 
 // resetsLoggedValue reports whether a change replaces a counter to which commands have added, or a key whose expiry
 // time commands pass on. Such a value cannot be cut at a timestamp, so only the log can order the reset with its updates.
-func resetsLoggedValue(change *wire.Change, current *store.Version) bool {
-	if current == nil || len(current.Notes) == 0 || change.IsUpdate() {
+func resetsLoggedValue(change *wire.Change, current keyState) bool {
+	if current.Version == nil || len(current.Notes) == 0 || change.IsUpdate() {
 		return false
 	}
 	expires := current.Metadata().Expires
@@ -83,9 +83,9 @@ func resetsLoggedValue(change *wire.Change, current *store.Version) bool {
 // importKey writes a version from a backup, with its original timestamp.
 func (e *evaluation) importKey(change *wire.Change) {
 	current := e.read(change.Key)
-	if current != nil && current.Clock() >= e.request.ImportTime {
+	if current.Version != nil && current.Clock() >= e.request.ImportTime {
 		e.out.Event = ImportSuperseded
-		e.respondWithVersion(wire.StatusAnswered, current)
+		e.respondWithVersion(wire.StatusAnswered, current.Version)
 		return
 	}
 	next, effect := e.evaluate(change, current)

@@ -57,13 +57,17 @@ func (e *evaluation) evaluateAll() (next []store.Version, outcome wire.Outcome, 
 	outcome.Effects = make([]wire.Effect, len(changes))
 	for i := range changes {
 		current := e.read(changes[i].Key)
+		coldReads := e.coldReads
 		v, effect := e.evaluate(&changes[i], current)
+		if e.coldReads > coldReads { // the effect is unknown, so the later changes may need their values too
+			continue
+		}
 		if effect.Failed() {
 			if slices.ContainsFunc(changes[:i+1], lacksDependency) { // these results may rest on outdated values
 				return nil, outcome, false
 			}
 			e.out.Event = ConditionUnmet
-			return nil, wire.Outcome{Failed: i, Effects: []wire.Effect{effect}}, true
+			return nil, wire.Outcome{Failed: i, Effects: []wire.Effect{effect}}, e.coldReads == 0
 		}
 		if !e.admitChange(&changes[i], current, &effect) {
 			return nil, outcome, false
@@ -72,7 +76,7 @@ func (e *evaluation) evaluateAll() (next []store.Version, outcome wire.Outcome, 
 		next[i] = v
 		outcome.Effects[i] = effect
 	}
-	return next, outcome, e.admitSize(next) && !slices.ContainsFunc(changes, lacksDependency)
+	return next, outcome, e.admitSize(next) && !slices.ContainsFunc(changes, lacksDependency) && e.coldReads == 0
 }
 
 // writeAll writes the versions that evaluateAll has returned.

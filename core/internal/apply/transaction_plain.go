@@ -33,7 +33,7 @@ func (e *evaluation) prepare() {
 	if !e.admitChange(change, current, &effect) {
 		return
 	}
-	if current != nil && change.IsUpdate() {
+	if current.Version != nil && change.IsUpdate() {
 		e.dependOn(current.Context)
 	}
 	if effect.Failed() {

@@ -131,6 +131,10 @@ func (t *transaction) respondWithDecision(d *hidden.Decision, r Result) {
 		t.complete(d, r, Result{Value: wire.AppendOutcome(nil, &outcome), Dot: r.Dot, Clock: d.Context.Clock})
 	case d.Large && outcome.Failed < len(t.Changes):
 		t.send(Request{Key: t.Changes[outcome.Failed].Key, Context: t.seen}, func(now Result) {
+			if !now.Status.Succeeded() { // a failure without a value would claim that the key does not exist
+				t.respondToClient(Result{Status: now.Status, Reason: now.Reason})
+				return
+			}
 			failure := &outcome.Effects[0]
 			failure.Value = now.Value
 			failure.Revision = 0

@@ -250,7 +250,8 @@ func (t *transaction) undo() {
 // giveWay ends an attempt that was rejected, and makes another one if that may succeed.
 func (t *transaction) giveWay(r Result) {
 	t.undo()
-	again := r.Status == wire.StatusBusy || r.Status == wire.StatusUnknown || r.Status == wire.StatusForming || t.doubt && !r.rejectsKey() && !t.leavesRetryToClient(&r)
+	isBrief := r.Status == wire.StatusBusy || r.Status == wire.StatusForming && !IsUnreadable(r.Status, r.Reason)
+	again := isBrief || r.Status == wire.StatusUnknown || t.doubt && !r.rejectsKey() && !t.leavesRetryToClient(&r)
 	if r.Status == wire.StatusNoMajority && !t.Alone && !t.NeedsQuorum() {
 		t.note(WithoutQuorum)
 		t.Alone, again = true, true

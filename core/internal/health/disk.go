@@ -7,7 +7,7 @@ import (
 
 // disk measures how long this node's records take to become durable, one write at a time. It reduces the latency to a
 // level, which is zero for a fast disk and grows by one with each doubling. The level rises only for a lasting delay,
-// and falls only long after the last slow sync, so that it changes rarely.
+// and falls only long after the last slow sync, so that it changes rarely. A second instance measures reads.
 type disk struct {
 	level       int
 	confirmedAt time.Duration // when a sync last reached level

@@ -68,11 +68,11 @@ func (m *Monitor) updateImpairments(now time.Duration) {
 		case m.memoryShort:
 			impairment = shortMemory
 		case m.cutOff:
-			impairment = max(m.disk.level, lossy)
+			impairment = max(m.diskLevel(), lossy)
 		case isConnected && !isDirect:
-			impairment = max(m.disk.level, indirect)
+			impairment = max(m.diskLevel(), indirect)
 		default:
-			impairment = m.disk.level
+			impairment = m.diskLevel()
 		}
 		if impairment >= Margin != (p.impairment >= Margin) {
 			p.changedAt = now

@@ -34,6 +34,7 @@ type Monitor struct {
 	peers  []peer // by member; includes this node
 
 	disk          disk
+	reads         disk // its positions are the ids of reads
 	siblingSlowed bool // a sibling has begun to report a slow disk, and this node has not written since
 	memoryShort   bool
 	lowDisk       bool
@@ -101,6 +102,7 @@ func New(config Config, now time.Duration, members []Member, self int, old *Moni
 	}
 	if old != nil {
 		m.disk, m.memoryShort, m.lowDisk, m.stalled, m.report = old.disk, old.memoryShort, old.lowDisk, old.stalled, old.report
+		m.reads = old.reads
 	}
 	return m
 }
@@ -204,6 +206,7 @@ func (m *Monitor) Restarted(now time.Duration, member int) {
 // Resume restarts all measurements, because this node was paused.
 func (m *Monitor) Resume(now time.Duration) {
 	m.disk.writtenAt = now
+	m.reads.writtenAt = now
 	clear(m.reviewAt)
 	for i := range m.peers {
 		p := &m.peers[i]
@@ -240,6 +243,23 @@ func (m *Monitor) Wrote(now time.Duration, position, durable uint64) {
 	m.siblingSlowed = m.siblingSlowed && position <= durable
 }
 
+// TimeReads records the id of the latest read from this node's disk, and the id up to which all have ended. It must be
+// called at the end of each step, or never.
+func (m *Monitor) TimeReads(now time.Duration, started, ended uint64) {
+	level := m.reads.level
+	m.reads.update(&m.config, now, ended)
+	if level != m.reads.level {
+		m.stale = true
+		m.due = now
+	}
+	if m.reads.position == 0 && started > ended {
+		m.reads.position = started
+		m.reads.writtenAt = now
+	}
+}
+
+func (m *Monitor) diskLevel() int { return max(m.disk.level, m.reads.level) }
+
 // NeedsWrite reports whether this node should write a record, to learn how slow its idle disk is before a client's
 // write depends on it. That is urgent if the disk was slow, or if a sibling's has just become slow: the cause may be a
 // common one.
@@ -251,7 +271,7 @@ func (m *Monitor) NeedsWrite(now time.Duration) bool {
 
 // NextWakeTime returns the time at which Measure and Update must be called, or latest if that is earlier.
 func (m *Monitor) NextWakeTime(latest time.Duration) time.Duration {
-	return min(latest, m.due, m.disk.nextRise(&m.config))
+	return min(latest, m.due, m.disk.nextRise(&m.config), m.reads.nextRise(&m.config))
 }
 
 // Update draws the conclusions from the inputs so far, and reports whether any may have changed.
@@ -325,7 +345,7 @@ func (m *Monitor) Check(now time.Duration) error {
 
 func (m *Monitor) updateReport() {
 	own := m.peers[m.self].impairment
-	r := wire.Health{Links: m.badLinks[:0], SyncLatency: m.config.latencyOf(m.disk.level), Impairment: uint8(own), Isolated: m.isolated, LowDisk: m.lowDisk, Stalled: m.stalled}
+	r := wire.Health{Links: m.badLinks[:0], SyncLatency: m.config.latencyOf(m.diskLevel()), Impairment: uint8(own), Isolated: m.isolated, LowDisk: m.lowDisk, Stalled: m.stalled}
 	for i := range m.peers {
 		p := &m.peers[i]
 		if r.Outranked = r.Outranked || p.Sibling && p.impairment+Margin <= own; p.direct() != wire.LinkGood {

@@ -52,6 +52,9 @@ type Input struct {
 	// Busy holds back new ranges, because the disk has yet to sync much of the installed data. A transfer still gets
 	// its first pull.
 	Busy bool
+	// HasBudget makes Busy hold back the further parts of slots too. Installed values stay in memory until they are durable,
+	// and the slots in flight may together be larger than the memory of a node that ejects values.
+	HasBudget bool
 	// Fragmented holds back the new ranges of long transfers, except the last window of a full one, while a repair has
 	// ranges left. That repair brings the ranges that were installed at different times to one applied vector.
 	Fragmented bool

@@ -21,13 +21,14 @@ const (
 
 // Pulls calls send for each pull that is due: the repetitions, and new ones as far as the windows allow.
 func (r *Receiver) Pulls(in Input, send func(Pull)) {
-	isFull := r.stagedBytes() > 2*r.config.WindowBytes
+	isFull := r.StagedBytes() > 2*r.config.WindowBytes
 	for _, t := range r.transfers {
 		if t == nil {
 			continue
 		}
 		for i, f := range t.flights {
 			switch {
+			case f.attempts == 0 && in.Busy && in.HasBudget && !f.extended: // the disk must catch up first
 			case f.attempts == 0 && !isFull && (i == 0 || f.link.HasRoom()):
 				send(r.request(t, f, in, min(len(t.flights)+t.todo.Len(), partsPerWindow)))
 			case f.attempts == 0 && i == 0: // the oldest slot continues alone, and frees its memory first

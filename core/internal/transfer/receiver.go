@@ -208,8 +208,8 @@ func (r *Receiver) inheritWindow(l *link, now time.Duration) {
 	}
 }
 
-// stagedBytes returns the size of the slots that wait for further parts.
-func (r *Receiver) stagedBytes() (size int) {
+// StagedBytes returns the size of the slots that wait for further parts.
+func (r *Receiver) StagedBytes() (size int) {
 	for _, t := range r.transfers {
 		for _, f := range t.allFlights() {
 			if f.staged != nil {

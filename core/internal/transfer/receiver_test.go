@@ -32,6 +32,7 @@ type pair struct {
 	now          time.Duration
 	canSize      bool
 	isLossy      bool
+	isDiskBusy   bool // at a node with a budget
 
 	pulls    []*wire.Pull
 	parts    []*wire.State
@@ -79,7 +80,8 @@ func (p *pair) advance() {
 	if p.receiver.IsIdle() && !p.hasCaughtUp() {
 		p.receiver.Start(p.now, transfer.Request{Kind: transfer.Repair, Slots: shard.All()})
 	}
-	p.receiver.Pulls(transfer.Input{Now: p.now, Applied: p.node.Applied(), Links: p, CanSize: p.canSize}, func(pull transfer.Pull) {
+	in := transfer.Input{Now: p.now, Applied: p.node.Applied(), Links: p, CanSize: p.canSize, Busy: p.isDiskBusy, HasBudget: p.isDiskBusy}
+	p.receiver.Pulls(in, func(pull transfer.Pull) {
 		if pull.NeedsHave {
 			pull.Body.Have = p.node.Applied().MinVector(&pull.Body.Slots)
 		}
@@ -210,6 +212,23 @@ func (p *pair) fill(count, size int, slotOf func(i int) shard.Slot) int {
 }
 
 func evenly(i int) shard.Slot { return shard.Slot(i * 37 % shard.Slots) }
+
+func TestLargeSlotsWaitForTheDisk(t *testing.T) {
+	p := newPair(smallLimits)
+	p.fill(4000, 1000, func(i int) shard.Slot { return shard.Slot(i % 8) })
+	p.catchUp(6)
+	before := p.received
+	p.isDiskBusy = true
+	p.catchUp(100)
+	if p.received-before > smallLimits.WindowBytes {
+		t.Errorf("%d bytes have arrived while the disk was busy, want at most a window", p.received-before)
+	}
+	p.isDiskBusy = false
+	p.catchUp(100)
+	if !p.hasCaughtUp() {
+		t.Error("the transfer does not continue")
+	}
+}
 
 func TestRoundTripsFollowTheWindow(t *testing.T) {
 	for _, test := range []struct {

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,8 @@ type peer struct {
 	onIdle func(*peer)   // called after the idle timeout; may be nil
 	copied *atomic.Int64 // see Transport.CopiedBytes
 
+	maxBatchBytes int // see Transport.MaxBatchBytes
+
 	// Guarded by Transport.mu.
 	contacted bool           // a message from the peer has arrived
 	release   release.Number // the peer's release, as of its last message
@@ -43,6 +46,7 @@ type peer struct {
 	mu              sync.Mutex
 	queue           []queuedMessage
 	bytes           int  // estimated size of the queue
+	batchBytes      int  // the part of bytes in replication batches
 	urgent          int  // queued messages that cannot wait
 	reads           int  // urgent messages that are reads
 	readInFlight    bool // a read was sent since the peer's last message
@@ -80,6 +84,14 @@ type queuedMessage struct {
 	size    int
 }
 
+// batchSize returns the size of a replication batch, and 0 for other messages.
+func (q queuedMessage) batchSize() int {
+	if _, ok := q.message.Body.(*wire.Batch); ok {
+		return q.size
+	}
+	return 0
+}
+
 func newPeer(address string, link *peerLink) *peer {
 	return &peer{address: address, link: link, wakeup: make(chan struct{}, 1), timer: time.NewTimer(idleWaitTime)}
 }
@@ -91,7 +103,11 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 	q := queuedMessage{message, estimateSize(message)}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.maxBatchBytes > 0 && p.batchBytes > p.maxBatchBytes && q.batchSize() > 0 {
+		p.dropOldBatches()
+	}
 	p.queue = append(p.queue, q)
+	p.batchBytes += q.batchSize()
 	p.bytes += q.size
 	p.countCopies(1, q)
 	if !canDelaySending(message) {
@@ -104,6 +120,7 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 	drop := 0
 	for len(p.queue)-drop > 1 && (len(p.queue)-drop > maxQueued || p.bytes > maxQueuedBytes) {
 		p.bytes -= p.queue[drop].size
+		p.batchBytes -= p.queue[drop].batchSize()
 		drop++
 	}
 	if drop > 0 {
@@ -119,6 +136,20 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 		return false
 	}
 	return p.scheduleSenderWakeup()
+}
+
+// dropOldBatches drops the oldest replication batches, until the rest takes half of their limit. The caller holds p.mu.
+func (p *peer) dropOldBatches() {
+	p.queue = slices.DeleteFunc(p.queue, func(q queuedMessage) bool {
+		if q.batchSize() == 0 || p.batchBytes <= p.maxBatchBytes/2 {
+			return false
+		}
+		p.bytes -= q.size
+		p.batchBytes -= q.size
+		p.dropped++
+		p.countCopies(-1, q)
+		return true
+	})
 }
 
 // countCopies adds the copied bytes of messages to the transport's total, or subtracts them if sign is -1.
@@ -193,6 +224,7 @@ func (p *peer) takeQueueLocked() {
 	p.takenAt = time.Now()
 	p.batch, p.queue = p.queue, p.batch[:0]
 	p.readInFlight = p.readInFlight || p.reads > 0
+	p.batchBytes = 0
 	p.bytes, p.urgent, p.reads = 0, 0, 0
 }
 

@@ -45,6 +45,10 @@ type Transport struct {
 	// be set before the first message.
 	OnClone func(address string)
 
+	// MaxBatchBytes limits the replication batches in each peer's queue, unless it is 0. They may hold values that the store
+	// has ejected. It must be set before the first message is queued.
+	MaxBatchBytes int
+
 	self    string
 	logger  *slog.Logger
 	guard   *auth.Guard     // authenticates peers; nil if they need no credentials
@@ -122,6 +126,7 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 		p = newPeer(to, newPeerLink(t.ctx, t.dialerFor(to), &t.readers, t.self, to))
 		p.link.guard, p.link.process = t.guard, t.ownProcess
 		p.copied = &t.copied
+		p.maxBatchBytes = t.MaxBatchBytes
 		p.onIdle = t.removeIdleNonMember
 		p.setNonMember(t.isNonMember(to))
 		t.peers[to] = p

@@ -294,6 +294,24 @@ func TestCopiedBytes(t *testing.T) {
 	})
 }
 
+func TestPeerQueueDropsOnlyOldBatches(t *testing.T) {
+	p := &peer{maxBatchBytes: 4 << 20}
+	forward := &wire.Message{Body: &wire.Forward{Value: make([]byte, 8<<20)}}
+	p.enqueue(forward)
+	writes := []store.Version{{Value: make([]byte, 1<<20)}}
+	for i := range 20 {
+		batch := &wire.Message{Body: &wire.Batch{Writes: writes}}
+		p.enqueue(batch)
+		kept := len(p.queue) - 1
+		if p.queue[0].message != forward || p.queue[kept].message != batch || kept > 4 || int(p.dropped) != i+1-kept {
+			t.Fatalf("after %d batches, %d are queued and %d dropped", i+1, kept, p.dropped)
+		}
+	}
+	if !p.takeQueue() || p.batchBytes != 0 {
+		t.Errorf("the empty queue counts %d bytes", p.batchBytes)
+	}
+}
+
 func TestPeerQueueBytes(t *testing.T) {
 	p := &peer{}
 	big := &wire.Message{From: 1, To: 2, Body: &wire.Batch{Writes: []store.Version{{Value: make([]byte, maxQueuedBytes/4)}}}}

@@ -33,6 +33,7 @@ type setup struct {
 	preferred     netsim.NodeSet // the nodes in Config.LeaderRegion, if any
 	plain         bool           // the client sends plain writes and reads instead of commands
 	interval      netsim.Time    // between two requests to the same node; 250 ms by default
+	budget        int            // Config.StoreBytes
 }
 
 // cluster is a simulated cluster with one client, which sends requests for keys of the first shard to all nodes in
@@ -47,8 +48,11 @@ type cluster struct {
 	keys      int       // how many were tried
 	term      uint64    // the highest of the first shard's log
 	elections []netsim.Time
-	reshard   *shell.Request // to send with the next request
-	reshardAt netsim.NodeID
+
+	extra         *shell.Request // to send with the next request
+	extraAt       netsim.NodeID
+	extraResponse *shell.Response // the latest
+	calls         int             // see call
 }
 
 type request struct {
@@ -71,6 +75,7 @@ func start(t *testing.T, s setup) *cluster {
 		Servers: s.nodes, Shards: s.shards, Phases: lab.Phases{End: forever}, StartWithin: second / 2,
 		Network: netsim.Network{Latency: latency, Jitter: milli / 2}, Disk: netsim.DiskModel{Sync: latency},
 	}
+	nodes.Core.StoreBytes = s.budget
 	if s.preferred != 0 {
 		nodes.Core.LeaderRegion = "preferred"
 		for node := range netsim.NodeID(s.nodes) {
@@ -203,15 +208,18 @@ func (c client) Wake(now netsim.Clock, out *shell.Outbox) {
 	c.requests = append(c.requests, request{node: node, sent: now.Mono})
 	r.ID = core.RequestID(len(c.requests))
 	out.Send(node, shell.Packet{Request: &shell.Request{Request: r}}, 0)
-	if c.reshard != nil {
-		out.Send(c.reshardAt, shell.Packet{Request: c.reshard}, 0)
-		c.reshard = nil
+	if c.extra != nil {
+		out.Send(c.extraAt, shell.Packet{Request: c.extra}, 0)
+		c.extra = nil
 	}
 	out.WakeAt(now.Mono + c.interval/netsim.Time(c.nodes))
 }
 
 func (c client) Receive(now netsim.Clock, _ netsim.NodeID, p shell.Packet, _ *shell.Outbox) {
-	if id := int(p.Response.ID); id <= len(c.requests) && p.Response.Status.Succeeded() {
+	id := int(p.Response.ID)
+	if id > len(c.requests) {
+		c.extraResponse = p.Response
+	} else if p.Response.Status.Succeeded() {
 		c.requests[id-1].succeeded = now.Mono
 	}
 }

@@ -154,12 +154,12 @@ func TestReshardWithUnfitLeader(t *testing.T) {
 			c := start(t, setup{nodes: 6, shards: 2})
 			leader := c.configurationLeader()
 			c.impair(leader, impairment, 0)
-			c.reshardAt = (leader + 1) % 6
+			c.extraAt = (leader + 1) % 6
 			id := core.RequestID(1 << 32)
 			c.await("the reshard", func() bool {
-				configuration := c.machine(c.reshardAt).Configuration()
+				configuration := c.machine(c.extraAt).Configuration()
 				if id++; configuration.Target == nil && len(configuration.Shards) == 2 { // the operator retries
-					c.reshard = &shell.Request{Request: core.Request{ID: id, Op: wire.OpReshard, Count: 1}}
+					c.extra = &shell.Request{Request: core.Request{ID: id, Op: wire.OpReshard, Count: 1}}
 				}
 				return configuration.Target == nil && len(configuration.Shards) == 1
 			})

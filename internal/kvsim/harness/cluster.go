@@ -89,6 +89,8 @@ type Cluster struct {
 	TakesRareBranches bool
 	// ExhaustsRecordBudget makes nodes report that their idempotency records need too much memory; see record_budget.go.
 	ExhaustsRecordBudget bool
+	// VariesBudget lets the seed choose Core.StoreBytes and the limits for cold values; see cold_values.go.
+	VariesBudget bool
 	// Storm has an effect only with the modifier of that name.
 	Storm StormSettings
 

@@ -18,6 +18,7 @@ const (
 	RecordCounters      = 'c'
 	RecordExecuted      = 'x'
 	RecordVersion       = 'v'
+	RecordImport        = 'i'
 	recordShardLog      = 'h'
 )
 

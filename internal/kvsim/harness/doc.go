@@ -21,6 +21,7 @@
 //	storm.go                         dense patterns of faults, aimed at messages and probes
 //	rare_branches.go                 forcing the actions that timers and limits usually delay
 //	record_budget.go                 exhausting the budget of idempotency records
+//	cold_values.go, read_faults.go   the budget for values; hung reads and damaged records
 //	initial_members.go               removing or wiping the initial members
 //	rolling_restart.go               rolling restarts
 //	upgrade.go                       upgrades from the formats of the previous release
@@ -36,6 +37,7 @@
 //	run.go                           the state of a run, and the interface to its workload
 //	server.go, shell.go              a node: the core, plus the IO that httpnode does in production
 //	server_requests.go, waits.go     a node's requests, and those that wait
+//	loads.go, readable_records.go    a node's loads of cold values, and the records that they read
 //	clocks.go                        a node's monotonic clock, and the time of the simulation
 //	wrong_clocks.go                  the faults of wall clocks
 //	call.go                          the record of a request

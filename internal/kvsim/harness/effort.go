@@ -40,7 +40,9 @@ type messageCount struct {
 // countStep counts the work of a server's latest step.
 func (e *effortCounters) countStep(s *Server) {
 	out := &s.Run.Output
-	e.steps++
+	if s.Input.Kind != core.InputLoaded { // their number depends on the budget
+		e.steps++
+	}
 	if len(out.Records) > 0 {
 		e.syncs++
 	}

@@ -18,7 +18,7 @@ var (
 	disruptions = slices.Concat(kinds{
 		netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss, netsim.Clog, netsim.Pause, netsim.Crash,
 		netsim.Tear, netsim.FailDisk, netsim.Wipe, netsim.Kill, netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory, netsim.Unmount,
-	}, slowdowns)
+	}, slowdowns, readFaultKinds)
 )
 
 // exemptions holds all exemptions of the invariants. It does not change after initialization.

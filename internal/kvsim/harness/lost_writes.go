@@ -217,7 +217,7 @@ func (r *Run) HasWriteOrNewer(s *Server, w *Write) bool {
 	if shard.IsSystemKey(w.Key) {
 		return s.Machine.Configuration() != nil && hasApplied(s.Machine, w, w.Order.Dot)
 	}
-	v := s.Machine.Lookup(w.Key)
+	v := s.Lookup(w.Key)
 	if v != nil && w.isReflectedIn(v) {
 		return true
 	}

@@ -125,6 +125,8 @@ var Modifiers = []Modifier{
 	{Storm, "a few patterns of faults repeat in quick succession, often aimed at one class of messages", enableStorm},
 	{OwnClocks, "each process has a monotonic clock with its own origin and a rate error of up to 1/1000", enableOwnClocks},
 	{RareBranches, "nodes act before a timer or a limit requires it: they campaign, step down, recover transactions, abort transfers and more", enableRareBranches},
+	{ColdValues, "nodes have room for few values or none, and load the others from their disks", enableColdValues},
+	{ReadFaults, "like cold-values, but loads also stall, hang, fail or return wrong values, and records are damaged", enableReadFaults},
 	{Safety.String(), "the tier of the run: losses that the guarantees do not cover are skipped, and all checks apply", func(s *Cluster) { s.Tier = Safety }},
 	{Disaster.String(), "the tier of the run, which admits every fault and adds the loss of many disks; the operator may have to recover the cluster", enableDisaster},
 	{Service.String(), "the tier of the run: a minority stays broken, and the other nodes must serve; only for the mixed scenarios", func(s *Cluster) { s.Tier = Service }},
@@ -143,6 +145,10 @@ func SwarmShare(modifier string, tier Tier) (share netsim.Ratio, ok bool) {
 		byTier = [3]uint32{0, 3, 0}
 	case RareBranches:
 		byTier = [3]uint32{0, 10, 5}
+	case ColdValues:
+		byTier = [3]uint32{10, 7, 7}
+	case ReadFaults:
+		byTier = [3]uint32{0, 5, 5}
 	case LyingDisk:
 		byTier = [3]uint32{0, 0, 7}
 	case Rollback:

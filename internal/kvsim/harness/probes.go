@@ -57,6 +57,12 @@ const (
 	ProbePageCloses     = shell.ProbePageCloses
 	ProbeWaitsForChange = shell.ProbeWaitsForChange
 
+	// Probes of the loads of cold values.
+	ProbeLoadBegun   = "read.begun"
+	probeLoadStalled = "read.stalled"
+	probeLoadFailed  = "read.failed"
+	probeLoadDamaged = "read.damaged"
+
 	// Rolling restart probes. They are reported only if a fault is triggered by one of the first two.
 	ProbeReady = "node.ready"
 	probeTurn  = "store.next_turn"

@@ -60,6 +60,13 @@ type Server struct {
 	Ledger      DiskRecordTracker
 	syncedUnder *view.Configuration // the configuration when all records were last synced
 	syncedIndex uint64              // the applied index of the configuration log at that time
+
+	// The state of its reads, if Cluster.HasColdValues.
+	Readable     ReadableRecords
+	loads        []pendingLoad
+	damaged      damagedRecords
+	failedReads  map[string]bool // by the key of the record
+	fetchesUntil time.Duration   // see MayAwaitSibling
 }
 
 // processTimes records when events last happened to a process.
@@ -114,11 +121,14 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	config.AcceptedRestores = r.acceptedRestores()
 	config.RareBranch = r.rareBranchHook(boot.ID)
 	restored := r.restoreAgainIfNeeded(&boot)
-	machine := shell.NewMachine(boot, &config)
+	r.chooseBudget(&boot, &config)
 	s := &Server{
-		Run: r, Index: int(boot.ID), Machine: machine, Life: machine.Incarnation(),
+		Run: r, Index: int(boot.ID),
 		Durable: core.Position(boot.Position), Position: core.Position(boot.Position), Settings: config, restored: restored,
 	}
+	machine := shell.NewMachine(boot, &s.Settings, s.openDisk(shell.ReadSteps(boot.Records)))
+	s.Machine = machine
+	s.Life = machine.Incarnation()
 	s.Pages = shell.Pages{Machine: machine, Step: s.step, Respond: s.send, CompletionTimeout: r.Cluster.Shell.CompletionTimeout, EndsEarly: r.Cluster.Shell.EndsPagesEarly}
 	s.selfObservation.Server, s.Ledger.Have = s, s.Ledger.Have.Join(machine.Applied())
 	r.observeBoot(s, r.observeChangeOfVolume(s, r.Servers[s.Index], &boot), &boot)
@@ -151,6 +161,10 @@ func (s *Server) Start(now netsim.Clock, out *shell.Outbox) {
 
 // Wake implements netsim.Node.
 func (s *Server) Wake(now netsim.Clock, out *shell.Outbox) {
+	if load := s.takeFinishedLoad(now, out); load != nil {
+		s.step(now, core.Input{Kind: core.InputLoaded, Load: load}, out)
+		return
+	}
 	s.stepWith(now, core.InputWake, nil, out)
 }
 
@@ -158,6 +172,7 @@ func (s *Server) Wake(now netsim.Clock, out *shell.Outbox) {
 func (s *Server) Synced(now netsim.Clock, upTo netsim.Position, out *shell.Outbox) {
 	s.Durable = core.Position(upTo)
 	s.Ledger.markSynced(s.Durable)
+	s.Readable.markSynced(s.Durable, s.damaged)
 	if s.Durable == s.Position {
 		s.markAllSynced()
 	}
@@ -187,8 +202,10 @@ func (s *Server) Receive(now netsim.Clock, from netsim.NodeID, packet shell.Pack
 // step feeds one input to the machine, runs the rules on its output, and performs the output's effects.
 func (s *Server) step(now netsim.Clock, input core.Input, outbox *shell.Outbox) {
 	s.Input.Request = input.Request
+	s.Input.Load = input.Load
 	s.stepWith(now, input.Kind, input.Message, outbox)
 	s.Input.Request = core.Request{}
+	s.Input.Load = nil
 }
 
 // HasFullDisk reports whether the latest step had to be read-only, because the disk was full.
@@ -204,6 +221,7 @@ func (s *Server) lowDiskIsFull() bool {
 func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.Message, outbox *shell.Outbox) {
 	r, input, out := s.Run, &s.Input, &s.Run.Output
 	s.LeaverSilence = s.LongestLeaverSilence(now.Mono.Duration() - input.Mono)
+	s.trackFetches(now)
 	input.Kind, input.Message, r.Received, r.Outbox = kind, message, message, outbox
 	input.Wall, input.Mono = now.Wall/int64(milli), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.Durable, outbox.DiskFull(), shell.MemoryOf(outbox)
@@ -211,6 +229,7 @@ func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.M
 		input.Disk, input.Memory = core.DiskPressure(input.Memory), core.MemoryFree
 		s.lowDiskWasFull = s.lowDiskIsFull()
 	}
+	input.StoreBytes = s.loweredBudget()
 	input.Records = s.recordPressure()
 	input.Snapshotting = r.Cluster.Shell.PausesCollection && s.Pages.PausesCollection(now)
 	r.acceptRealLosses(s)
@@ -218,6 +237,7 @@ func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.M
 	s.Sent = s.Sent[:0]
 	s.transmitRelayed(out, outbox)
 	s.appendRecords(out, outbox)
+	s.beginLoads(now, out.Loads, outbox)
 	s.observeStep(outbox)
 	s.applyOutput(now, out, outbox)
 	r.runHooks(AtOutput, &s.selfObservation)
@@ -245,7 +265,7 @@ func (s *Server) transmitRelayed(out *core.Output, outbox *shell.Outbox) {
 // advancePages continues the pending pages, and sets the timer for them.
 func (s *Server) advancePages(now netsim.Clock, out *shell.Outbox) {
 	if s.Pages.Advance(now, s.Durable, out) {
-		out.WakeAt(s.flushBatches(now, s.Pages.WakeAt(netsim.Time(s.Waits.Wake)), out))
+		out.WakeAt(s.flushBatches(now, s.Pages.WakeAt(s.nextLoadDue(netsim.Time(s.Waits.Wake))), out))
 	}
 }
 
@@ -258,11 +278,13 @@ func (s *Server) appendRecords(out *core.Output, outbox *shell.Outbox) {
 	}
 	if out.Forget {
 		s.Ledger = DiskRecordTracker{Before: s.Position} // all earlier records are void, and no output refers to them
+		s.Readable.forget()
 	}
 	b.scratch = shell.AppendRecords(b.scratch[:0], out)
 	s.Position = core.Position(outbox.Append(b.scratch))
 	b.records = shell.ReadRecords(b.arena.clone(b.scratch), b.records[:0])
 	s.Ledger.append(s.Position, b.records)
+	s.Readable.append(s.Position, b.records)
 }
 
 // applyOutput performs the effects in a machine's output.
@@ -294,7 +316,7 @@ func (s *Server) applyOutput(now netsim.Clock, out *core.Output, outbox *shell.O
 	}
 	r.reportShardLogPhases(outbox)
 	s.scrambleWrittenRecords(out.Records)
-	outbox.WakeAt(s.flushBatches(now, netsim.Time(out.WakeAt), outbox))
+	outbox.WakeAt(s.flushBatches(now, s.nextLoadDue(netsim.Time(out.WakeAt)), outbox))
 }
 
 // Recover returns a second machine that starts from all records on the server's disk.

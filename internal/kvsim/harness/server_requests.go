@@ -32,7 +32,7 @@ func (s *Server) receiveRequest(now netsim.Clock, from netsim.NodeID, request *s
 	} else {
 		s.step(now, core.Input{Kind: core.InputRequest, Request: request.Request}, out)
 	}
-	c.Waited = c.Replies == 0 && !c.Forwarded && s.Machine.WaitingRequestCount() > waiting
+	c.Waited = c.Replies == 0 && !c.Forwarded && s.Machine.WaitingRequestCount() > waiting && !s.Machine.IsRequestLoading(request.ID)
 	if c.Delayed = c.Replies == 0; c.Delayed {
 		s.Waits.addRequest(c)
 		out.DiskFull() // marks a full-disk fault as having had an effect, which digests include

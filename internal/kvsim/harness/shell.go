@@ -245,6 +245,10 @@ func lowerLimits(seed netsim.Seed, node int, l *core.Limits) {
 		{&l.GroupCommands, 1, 3},
 		{&l.DeletionBytes, 1, 1000},
 		{&l.Intents, 1, 8},
+		{&l.MinColdBytes, 1, 8},
+		{&l.Ejected, 1, 4},
+		{&l.LoadBytes, 1, 30000},
+		{&l.LoadBatch, 1, 4},
 	} {
 		*limit.field = cmp.Or(*limit.field, int(limit.least+draw.Below(limit.most-limit.least+1)))
 	}

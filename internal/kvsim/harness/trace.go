@@ -167,7 +167,7 @@ func DescribeOutcome(state *Call) string {
 
 // DescribeKey describes the value that a server holds for a key.
 func (s *Server) DescribeKey(key string) string {
-	switch v := s.Machine.Lookup(key); {
+	switch v := s.Lookup(key); {
 	case v == nil:
 		return "no value for " + key
 	case v.Deleted:

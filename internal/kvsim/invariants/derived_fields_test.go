@@ -14,16 +14,16 @@ import (
 // events or information from peers. A new field needs either an entry here or a consistency check next to its type.
 var primaryFields = map[string][]string{
 	"placement":         {"nodeEnv", "configuration", "adoptedAt", "detector", "monitor", "monitorEpoch", "serial"},
-	"waitingCalls":      nil,
+	"waitingCalls":      {"values"},
 	"advertisedVector":  nil,
 	"replicationStream": nil,
 	"Store":             {"next", "expected", "changed", "limits", "traces", "intentChanges"},
-	"slotTable":         {"floor", "gone"},
+	"slotTable":         {"floor", "gone", "hasClock"},
 }
 
-// transactionFields lists the derived fields that stay empty in this workload. TestOpenTransactionsAreChecked in package
+// emptyFields lists the derived fields that stay empty in this workload. TestRareFieldsAreChecked in package
 // store corrupts them.
-var transactionFields = []string{"Store.intentKeys", "slotTable.open"}
+var emptyFields = []string{"Store.intentKeys", "slotTable.open", "slotTable.clock"}
 
 // disturb slightly changes v, or each of its parts in turn, and reports whether notices detects a change. It restores
 // v before returning.
@@ -119,7 +119,7 @@ func TestDerivedFieldsAreChecked(t *testing.T) {
 		}
 	}
 	for name, unnoticed := range open {
-		if unnoticed && !slices.Contains(transactionFields, name) {
+		if unnoticed && !slices.Contains(emptyFields, name) {
 			t.Errorf("nothing notices when %s is wrong", name)
 		}
 	}

@@ -201,7 +201,7 @@ func (r *run) storedEntries(s *harness.Server) []checker.Entry {
 			return true
 		}
 		list = append(list, checker.Entry{
-			Key: v.Key, Version: v.Dot.String(), Value: string(v.Value), Stamp: stampOf(harness.OrderOf(v)),
+			Key: v.Key, Version: v.Dot.String(), Value: string(s.WithValue(v).Value), Stamp: stampOf(harness.OrderOf(v)),
 		})
 		return true
 	})

@@ -99,6 +99,8 @@ var modifiers = []Modifier{
 	}),
 	clusterModifier(harness.OwnClocks, 0),
 	clusterModifier(harness.RareBranches, 0),
+	clusterModifier(harness.ColdValues, 0),
+	clusterModifier(harness.ReadFaults, 0),
 	clusterModifier(harness.Safety.String(), 0),
 	clusterModifier(harness.Disaster.String(), 0),
 }
@@ -106,7 +108,7 @@ var modifiers = []Modifier{
 // clusterModifier returns the modifier of package harness with the given name.
 func clusterModifier(name string, frequency uint32) Modifier {
 	m := harness.Modifiers[slices.IndexFunc(harness.Modifiers, func(m harness.Modifier) bool { return m.Name == name })]
-	faultFree := name == harness.OwnClocks || name == harness.Safety.String()
+	faultFree := name == harness.OwnClocks || name == harness.ColdValues || name == harness.Safety.String()
 	return Modifier{name, m.Description, faultFree, frequency, func(s *Scenario) { m.Apply(&s.Cluster) }}
 }
 

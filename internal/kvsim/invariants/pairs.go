@@ -84,6 +84,7 @@ var factors = func() []coverageFactor {
 		{"losses", kinds{netsim.Wipe, netsim.Kill}},
 		{"echoes", kinds{netsim.Echo}},
 		{harness.Storm, kinds{netsim.Lag}},
+		{harness.ReadFaults, kinds{netsim.FailFiles, netsim.FlipBit, netsim.LoseWrite}},
 	} {
 		for _, kind := range group.kinds {
 			all = append(all, coverageFactor{name: kind.String(), modifier: group.by, fault: func(r *run, k netsim.FaultKind) bool {

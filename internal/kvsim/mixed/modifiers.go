@@ -72,7 +72,7 @@ func (s Scenario) operators() int {
 func needsScaling(modifier string) bool {
 	return !slices.Contains([]string{
 		harness.Storm, harness.OwnClocks, harness.ClockAtBoot, harness.RareBranches, RareRequests, MissingVolumes, Deadlines, Revisions,
-		harness.Safety.String(), harness.Service.String(),
+		harness.ColdValues, harness.ReadFaults, harness.Safety.String(), harness.Service.String(),
 	}, modifier)
 }
 

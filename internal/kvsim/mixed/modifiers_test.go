@@ -25,6 +25,7 @@ func TestEveryModifierApplies(t *testing.T) {
 		seed := uint64(1)
 		cluster := s.cluster(0)
 		changesNodes := cluster.Restores.Num > 0 || cluster.VariesSettings || cluster.HasOwnClocks || cluster.TakesRareBranches || name == RareRequests || name == Deadlines
+		changesNodes = changesNodes || name == harness.ColdValues
 		changed := func(c lab.Case) any { return c.Faults }
 		if name == Revisions {
 			changed = func(c lab.Case) any { return c.Operations }

@@ -16,7 +16,7 @@ import (
 func ScalingModifiers() []string {
 	return []string{
 		"disk-faults", "echoes", "stops", "memory", "upgrade", harness.LowDisks, harness.Storm, harness.OwnClocks, harness.RareBranches,
-		harness.Safety.String(), Deadlines, Revisions,
+		harness.ColdValues, harness.ReadFaults, harness.Safety.String(), Deadlines, Revisions,
 	}
 }
 

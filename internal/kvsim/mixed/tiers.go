@@ -53,11 +53,13 @@ func (s Scenario) phases() lab.Phases {
 // shard, with settings under which they can serve.
 func (s Scenario) checkServiceContract() error {
 	isCompatible := func(modifier string) bool {
-		return slices.Contains([]string{harness.Storm, harness.OwnClocks, harness.LowDisks, Revisions, harness.Service.String()}, modifier)
+		return slices.Contains([]string{
+			harness.Storm, harness.OwnClocks, harness.LowDisks, harness.ColdValues, Revisions, harness.Service.String(),
+		}, modifier)
 	}
 	switch {
 	case len(slices.DeleteFunc(slices.Clone(s.Modifiers), isCompatible)) > 0:
-		return errors.New("the tier service takes only the modifiers storm, own-clocks, low-disks and revisions")
+		return errors.New("the tier service takes only the modifiers storm, own-clocks, low-disks, cold-values and revisions")
 	case s.Regions > 0 && (s.Regions < 3 || s.Nodes%(s.Shards*s.Regions) != 0):
 		return errors.New("the tier service needs at least three regions, and each shard must have the same number of nodes in all of them")
 	}

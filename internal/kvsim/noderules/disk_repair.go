@@ -3,6 +3,7 @@ package noderules
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -44,7 +45,7 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 // advance applies the records of a step and one batch, and reports whether the repair is complete.
 func (d *DiskRepair) advance(out *core.Output) bool {
 	if out.Forget {
-		clear(d.Records)
+		maps.DeleteFunc(d.Records, func(key, _ string) bool { return !core.SurvivesForget([]byte(key)) })
 	}
 	batch, done, err := d.Scan.Next(d.BatchBytes)
 	for _, record := range slices.Concat(out.Records, batch) {
@@ -75,9 +76,12 @@ func (d *DiskRepair) findDifference(s *harness.Server) (lowest string, found boo
 }
 
 func canReplace(s *harness.Server, key, stored, rewritten string) bool {
+	scanned := core.Record{Key: []byte(key), Value: []byte(rewritten)}
 	switch {
 	case stored == rewritten || !core.IsScannedRecord([]byte(key)):
 		return true
+	case scanned.IsCold(): // the repair copies the stored record
+		return scanned.Matches([]byte(stored))
 	case key[0] == harness.RecordVersion: // the records of dropped slots are about to be deleted
 		held := s.Machine.Applied().Slots()
 		return rewritten == "" && !held.Has(shard.SlotOf(key[1:]))

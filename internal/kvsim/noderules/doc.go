@@ -10,6 +10,7 @@
 //	requests.go        exactly one timely response; forwarding
 //	durability.go      full disks and memory; a machine's consistency with itself and its records
 //	disk_repair.go     the records that a repair of the disk rewrites
+//	cold_values.go     ejection, loads and pins
 //	replication.go     applied vectors, state transfers
 //	verification.go    the comparison of replicas, and its repairs
 //	shard_log.go       the rule of package protocol

@@ -265,7 +265,7 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 
 // liveVersion returns a server's version of a key, or nil if it has no value.
 func liveVersion(s *harness.Server, key string) *store.Version {
-	if v := s.Machine.Lookup(key); v != nil && !v.Deleted {
+	if v := s.Lookup(key); v != nil && !v.Deleted {
 		return v
 	}
 	return nil

@@ -34,9 +34,13 @@ var _ = define(harness.RequestsRules, harness.Rule{
 	Name: "answer.needs_nobody_else", Spec: 2, At: harness.AtWait,
 	Description: "An owner responds immediately if it has all writes on which the request depends. A write may wait " +
 		"after a restart or a pause, or while the disk is full. A step that has resumed its share of the waiting " +
-		"requests may leave the others to the next step, for which it must set its timer to the present.",
+		"requests may leave the others to the next step, for which it must set its timer to the present. " +
+		"A read of a cold value may wait for the node's disk, or for a sibling if the disk has failed to deliver it.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, request, need := o.Server, o.Call.Request, &o.Call.Need
+		if request.Op == wire.OpGet && awaitsValue(s, o.Call) {
+			return nil
+		}
 		c, slot := s.Machine.Configuration(), shard.SlotOf(request.Key)
 		justResumed := s.Waits.Awake != 0 && s.Waits.Now < s.Waits.Awake+s.Settings.HeartbeatInterval/4
 		full := c != nil && s.Machine.IsMemberDiskFull(c.MemberOf(s.Life)) // also true if the disk hangs

@@ -9,15 +9,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// NewMachine creates a state machine from the contents of a simulated disk. It sets config.Address and config.Entropy.
-func NewMachine(boot netsim.Boot[Packet], config *core.Config) *core.Machine {
+// NewMachine creates a state machine from the records of a simulated disk. It sets config.Address and config.Entropy.
+func NewMachine(boot netsim.Boot[Packet], config *core.Config, records []core.Record) *core.Machine {
 	config.Address = boot.Names[boot.ID]
 	for i := range 4 {
 		binary.BigEndian.PutUint64(config.Entropy[8*i:], netsim.Seed(boot.Random).At(uint64(i)))
-	}
-	var records []core.Record
-	for _, step := range boot.Records {
-		records = ReadRecords(step, records)
 	}
 	machine, err := core.New(*config, records, core.Position(boot.Position))
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 )
 
 // AppendRecords encodes the disk records in out and appends them to buf. If out.Forget is set, it first appends a
-// record with an empty key, which means that all earlier records are discarded.
+// record with an empty key, which means that all earlier records are discarded, except for unfinished imports.
 func AppendRecords(buf []byte, out *core.Output) []byte {
 	if out.Forget {
 		buf = codec.AppendBytes(codec.AppendBytes(buf, nil), nil)
@@ -29,7 +29,7 @@ func ReadRecords(step []byte, records []core.Record) []core.Record {
 		case r.Err() != nil:
 			panic("the simulated disk returned a malformed record")
 		case len(record.Key) == 0:
-			records = records[:0]
+			records = slices.DeleteFunc(records, func(r core.Record) bool { return !core.SurvivesForget(r.Key) })
 		default:
 			records = append(records, record)
 		}
@@ -37,7 +37,15 @@ func ReadRecords(step []byte, records []core.Record) []core.Record {
 	return records
 }
 
-// StartsOver reports whether step, which AppendRecords produced, discards all earlier records.
+// ReadSteps decodes the records of several steps, in order.
+func ReadSteps(steps [][]byte) (records []core.Record) {
+	for _, step := range steps {
+		records = ReadRecords(step, records)
+	}
+	return records
+}
+
+// StartsOver reports whether step, which AppendRecords produced, begins a new incarnation.
 func StartsOver(step []byte) bool {
 	r := codec.NewReader(step)
 	return r.Remaining() > 0 && len(r.Bytes()) == 0

@@ -7,9 +7,6 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 )
 
-// importRecord is the first byte of the key of an entry that has yet to be imported (SPEC §29).
-const importRecord = 'i'
-
 // stored is the version of a key on a disk, without its value.
 type stored struct {
 	store.Version
@@ -35,7 +32,7 @@ func newDisk(keys *keySpace) disk {
 
 // apply updates d. If the record is a version of a client's key, it returns that version.
 func (d *disk) apply(record core.Record, keys *keySpace) (s *stored) {
-	if record.Key[0] == importRecord && len(record.Key) > 1 {
+	if record.Key[0] == harness.RecordImport && len(record.Key) > 1 {
 		d.importBytes += len(record.Value) - d.imports[string(record.Key)]
 		d.imports[string(record.Key)] = len(record.Value)
 	}

@@ -1,7 +1,6 @@
 package volume
 
 import (
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -38,11 +37,7 @@ func (r *run) newNode(s *harness.Server, b netsim.Boot[shell.Packet]) *node {
 		r.hasLostDisk = true
 		r.writes.forgetPlainWritesOf(n.id, r.calls)
 	}
-	var records []core.Record
-	for _, step := range b.Records {
-		records = shell.ReadRecords(step, records)
-	}
-	for _, record := range records {
+	for _, record := range shell.ReadSteps(b.Records) {
 		n.disk.apply(record, &r.keys)
 	}
 	n.updateSlots()
@@ -68,7 +63,7 @@ func (n *node) afterStep() {
 	r := n.run
 	received, out := n.Run.Received, &n.Run.Output
 	if out.Forget {
-		n.disk = newDisk(&r.keys)
+		clear(n.disk.versions) // unfinished imports survive
 	}
 	for _, record := range out.Records {
 		if s := n.disk.apply(record, &r.keys); s != nil {

@@ -10,6 +10,7 @@ import (
 var memoryRule = Rule{
 	Name: "volume.memory_is_bounded",
 	Description: "The memory of a node beyond its keys, including the messages that wait for its links, is bounded by its limits. " +
+		"With a budget, the values above it and those of a backup count towards that bound. " +
 		"It frees the keys that have expired or moved to other nodes within a second.",
 }
 
@@ -37,14 +38,26 @@ func (n *node) checkMemory() error {
 	m, bound := &n.memory, n.run.memoryBound()
 	if m.largest == "" || m.received >= bound/4 { // measuring is slow, and a machine cannot grow by much more than it receives
 		size := sizeBeyondStore(n.Machine)
-		m.received, m.machine, m.largest = 0, max(0, size.bytes-n.disk.importBytes), size.largest
+		m.received = 0
+		m.machine = max(0, size.bytes-n.importBytesInMemory())
+		m.largest = size.largest
 	}
 	queued := n.longestQueue()
-	if m.machine+queued > bound {
+	held := m.machine + int(max(0, n.ExcessBytes()))
+	if held+queued > bound {
 		return fmt.Errorf("holds %s beyond its data (the largest part in Machine.%s), and has %s waiting for a link, want at most %s in total",
-			kib(m.machine), m.largest, kib(queued), kib(bound))
+			kib(held), m.largest, kib(queued), kib(bound))
 	}
 	return nil
+}
+
+// importBytesInMemory returns how much of its unfinished imports the node may hold.
+func (n *node) importBytesInMemory() int {
+	const bytesPerKey = 128
+	if n.run.isCold {
+		return min(n.disk.importBytes, len(n.disk.imports)*bytesPerKey)
+	}
+	return n.disk.importBytes
 }
 
 // longestQueue adds the messages of a step to the queues of the node's links, and returns the bytes in the longest one.

@@ -29,7 +29,7 @@ func (n *node) checkStep(out *core.Output) error {
 	maxKeys, maxBytes := n.run.stepBounds()
 	keys, written := 0, 0
 	for _, record := range out.Records {
-		if written += len(record.Key) + len(record.Value); record.Key[0] == harness.RecordVersion || record.Key[0] == importRecord {
+		if written += len(record.Key) + len(record.Value); record.Key[0] == harness.RecordVersion || record.Key[0] == harness.RecordImport {
 			keys++
 		}
 	}

@@ -38,7 +38,7 @@ func smallScale(seed netsim.Seed) scale {
 				Growth: count(16, 256), Executed: 1024, Replies: 16, Expired: count(4, 16), Tombstones: count(8, 32),
 				Dropped: count(8, 32), PartBytes: count(8<<10, 16<<10), Scanned: count(16, 32), WindowBytes: 320 << 10,
 				ImportBatch: 16, ImportWindow: 512, LogMessageBytes: 16 << 10, ResendPerByte: 500 * time.Nanosecond,
-				UnsyncedBytes: 64 << 10, ResumedBytes: 64 << 10, Changes: 16, Listed: 16,
+				UnsyncedBytes: 64 << 10, ResumedBytes: 64 << 10, Changes: 16, Listed: 16, LoadBytes: 128 << 10,
 			},
 		}.WithDefaults(),
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/bystander"
+	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -30,6 +31,14 @@ type Scenario struct {
 	Nodes, Regions int
 	// Production selects the default limits and timeouts, with enough data to exceed them.
 	Production bool
+	isCold     bool
+}
+
+// WithColdValues returns the scenario with nodes whose budget holds an eighth of the values.
+func (s Scenario) WithColdValues() Scenario {
+	s.ID += "+" + harness.ColdValues
+	s.isCold = true
+	return s
 }
 
 // The clients, by their index in lab.Cast.Clients.
@@ -89,10 +98,16 @@ func (s Scenario) Run(seed uint64) lab.Result {
 }
 
 func (s Scenario) scale(seed netsim.Seed) scale {
+	chosen := smallScale(seed)
 	if s.Production {
-		return productionScale()
+		chosen = productionScale()
 	}
-	return smallScale(seed)
+	if s.isCold {
+		chosen.config.StoreBytes = chosen.keys * chosen.valueBytes / 8
+		// The window of a transfer shrinks with the budget. It must still cover a round trip to fill a link.
+		chosen.latency /= 8
+	}
+	return chosen
 }
 
 // shards returns the initial number of shards.

@@ -43,6 +43,26 @@ func TestCapsuleReplaysTheRun(t *testing.T) {
 	}
 }
 
+// TestMostValuesStayCold checks that a rebuild and a restore pass the memory rule with an eighth of the memory.
+func TestMostValuesStayCold(t *testing.T) {
+	tier.Slow(t)
+	for _, s := range []Scenario{{ID: "replacement", Event: Replacement, Nodes: 4, Regions: 3}, restoring} {
+		s = s.WithColdValues()
+		c := s.Draw(1)
+		r := s.newRun(&c)
+		result := r.simulate(lab.Options{})
+		if result.Verdict != lab.Holds {
+			t.Fatalf("%s: %+v", s.ID, result.Failure)
+		}
+		for _, n := range r.nodes {
+			usage := n.Machine.Usage()
+			if usage.ColdBytes <= usage.ResidentBytes {
+				t.Errorf("%s: %s has %+v, want mostly cold values", s.ID, n.name, usage)
+			}
+		}
+	}
+}
+
 func TestInvalidCapsules(t *testing.T) {
 	const header = "capsule 1\nscenario outage\nseed 1\nexpect holds\nfaults\n"
 	for text, want := range map[string]string{

@@ -64,10 +64,25 @@ func holdBallast() {
 	}
 }
 
-var observer protocol.Observer
+// OverrideBudget makes the machine eject values of any size, if the host has set a budget.
+func OverrideBudget(machine *core.Config) {
+	if budget, ok := readNumber(remote.BudgetFile); ok {
+		machine.StoreBytes = int(budget)
+		machine.Limits.MinColdBytes = 1
+	}
+}
+
+var (
+	observer  protocol.Observer
+	hasLoaded bool
+)
 
 // ReportPhases reports the phases and the coverage probes of a step of the node's machine to the simulator.
 func ReportPhases(self view.IncarnationID, c *view.Configuration, received *wire.Message, out *core.Output) {
+	if len(out.Loads) > 0 && !hasLoaded {
+		hasLoaded = true
+		_, _ = os.Stdout.WriteString(remote.FirstLoadLine + "\n") // only a statistic depends on it
+	}
 	observer.ObserveAlone(protocol.Step{Incarnation: self, Configuration: c, Received: received, Output: out})
 	if len(observer.Phases())+len(out.Probes) == 0 {
 		return

@@ -17,7 +17,11 @@ const (
 	FreeSpaceFile = "host/free-space" // in bytes; it exists while the disk is full
 	BallastFile   = "host/ballast"    // in MiB; it exists if the run has memory faults
 	AimsFile      = "host/aims"       // it exists while phases may trigger faults
+	BudgetFile    = "host/budget"     // core.Config.StoreBytes; it exists if the run has cold values
 )
+
+// FirstLoadLine is the line that package guest prints when its process first loads a cold value.
+const FirstLoadLine = "guest: loading a cold value"
 
 // Method is the kind of a Call.
 type Method string

@@ -14,7 +14,6 @@
 //	cases_revisions.go             cases for revisions and previous values
 //	cases_post_and_idempotency.go  cases for idempotency keys, counters, sets, leases and transactions
 //	cases_bad_input.go             cases for invalid requests
-//	write_tracker.go               a client session that checks that no acknowledged write is lost
 package api
 
 import (

@@ -46,11 +46,11 @@ var fixedNumbers = []struct {
 		"consensus/consensus.go MaxVoters", "consensus/message_encoding.go readSnapshot 8", "token/token.go maxTokenLength", "wire/condition.go MaxTags", "wire/atomic_write.go Max*",
 		"wire/stream_release.go Max*", "view/change.go MaxReplicaCount",
 	}},
-	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength"}},
+	{"the number of slots, which is part of every layout", []string{"shard/*.go *", "store/slot_directory.go rowLength", "store/ejection.go turnClock *"}},
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8", "store/record_bytes.go recordOverhead", "backup_import_flow.go importOverhead", "resume_queue.go resumeOverhead"}},
 	{"a size, as a multiple of one in Config", []string{"backup_import_flow.go importSamplesPerChunk", "backup_import_flow.go leastImportChunks"}},
 	{"flow control, which changes only how many parts of a page are requested at once", []string{"page/flow.go *"}},
-	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "watch_scan.go arrivalsPreference"}},
+	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "internal/loader/disk.go recordCost", "watch_scan.go arrivalsPreference"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "internal/apply/admit.go maxExemptValue", "internal/apply/records.go plainWindow"}},
 	{"small enough that simulated runs reach it", []string{
 		"late_write_rejection.go maxStampedForwards", "peer_notices.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
@@ -58,7 +58,10 @@ var fixedNumbers = []struct {
 	}},
 	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *", "store/key_index.go *Fanout"}},
 	{"the size of a buffer or a cache, which does not affect what is decoded", []string{"wire/health.go readRoute 4", "wire/wire.go Decoder 8"}},
-	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *"}},
+	{"a share of Config.StoreBytes, which runs vary", []string{"store/ejection.go hotShare", "state_transfer.go windowsPerBudget"}},
+	{"a marker in recordings", []string{"wire/verification.go MatchingSum"}},
+	{"the default of Limits.MinColdBytes", []string{"store/store.go DefaultMinColdBytes"}},
+	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *", "store/cold_value.go *"}},
 	{"an interval, as a multiple of a configured or measured duration", []string{
 		"replication_deferral.go deferralLead",
 		"clock_skew.go heartbeatsPerNotice", "discovery.go heartbeatsPerSearch", "discovery.go searchesBeforeBackoff", "discovery.go maxSearchBackoff",
@@ -79,7 +82,7 @@ var fixedNumbers = []struct {
 	{"the length of a list in a message for the operator", []string{"view/restore_messages.go shown"}},
 	{"the scale of impairments", []string{"internal/health/impairment.go slowestDisk", "internal/health/impairment.go lossy"}},
 	{"not a limit", []string{"hidden/fingerprint.go smallChanges",
-		"internal/health/monitor.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_bounds.go unbounded",
+		"internal/health/monitor.go never", "internal/loader/loader.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_bounds.go unbounded",
 		"clock_alarms.go day", "clock_alarms.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
 }
 

@@ -80,6 +80,7 @@ var (
 		"pgregory.net/rapid",
 		"./internal/test/seeded",
 		"./internal/test/poll",
+		"./internal/test/load",
 		"./internal/test/faultnet",
 		"./internal/test/inproc",
 		"./internal/test/ports",

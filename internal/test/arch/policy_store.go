@@ -47,6 +47,13 @@ var storePolicies = []packagePolicy{
 		never:     portable,
 	},
 	{
+		// The loader knows nothing of requests, messages or records.
+		packages: "./core/internal/loader", pure: true,
+		allow:     []string{"./core/store", "./core/view", xxhash},
+		testAllow: []string{"./core/causal", "./core/hlc"},
+		never:     portable,
+	},
+	{
 		// These packages may import net/netip because they only compare addresses and never resolve them.
 		packages: "./core/...", pure: true, std: []string{"net/netip"},
 		allow: []string{"./core/...", xxhash, siphash}, except: []string{"./core"},

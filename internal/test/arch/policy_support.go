@@ -43,7 +43,8 @@ var supportPolicies = []packagePolicy{
 		packages: "./internal/tools/bench/...",
 		allow: []string{
 			"./checker", "./client", "./core/release", "./core/wire", "./internal/tools/bench/suite", "./internal/tools/checkout", "./internal/base/words",
-			"./internal/test/nodeproc", "./internal/test/poll", "./internal/test/ports", "./internal/test/relay", router, "golang.org/x/sys/unix",
+			"./internal/test/load", "./internal/test/nodeproc", "./internal/test/poll", "./internal/test/ports", "./internal/test/relay",
+			router, "golang.org/x/sys/unix",
 		},
 	},
 	{packages: "./internal/tools/stack", allow: []string{"./internal/tools/planted", "./internal/base/words", "./internal/stack", "./netsim/lab", "./netsim/lab/command", "./netsim/program"}},
@@ -68,7 +69,7 @@ var supportPolicies = []packagePolicy{
 		packages:  "./internal/test/clients",
 		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie", "./internal/base/inlinehttp"},
 	},
-	{packages: "./internal/test/docker", testAllow: []string{"./internal/test/api", "./internal/test/transcript"}},
+	{packages: "./internal/test/docker", testAllow: []string{"./client", "./internal/test/nodeproc", "./internal/test/api", "./internal/test/transcript"}},
 	{
 		packages:  "./internal/test/browser",
 		testAllow: []string{"./netsim", "./netsim/lab", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./internal/test/nodeproc", "./client/..."},
@@ -76,6 +77,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/test/arch", allow: []string{"./internal/tools/gosource"}},
 	{packages: "./internal/test/seeded", allow: []string{"pgregory.net/rapid"}},
 	{packages: "./internal/test/nodeproc", allow: []string{"./internal/test/poll"}},
+	{packages: "./internal/test/load", allow: []string{"./internal/test/api", "./internal/test/poll"}},
 	{packages: "./internal/test/poll"},
 	{packages: "./internal/test/faultnet", allow: []string{"./internal/test/ports"}},
 	{packages: "./internal/test/inproc", allow: []string{"./internal/test/faultnet", "./internal/test/poll"}},

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
@@ -58,30 +58,9 @@ func testSeventh(t *testing.T, c *cluster) {
 
 // testReshard changes the number of shards while clients write and read.
 func testReshard(t *testing.T, c *cluster) {
-	stop, requests := make(chan struct{}), 0
-	var clients sync.WaitGroup
-	clients.Go(func() {
-		for token := ""; ; requests += 2 {
-			select {
-			case <-stop:
-				return
-			default:
-			}
-			key, value := fmt.Sprintf("key%d", requests%600), fmt.Sprint(requests)
-			put, err := c.Send(c.urls[requests%7], "PUT", api.KeysPath+key, `{"value":"`+value+`"}`, api.TokenHeader, token)
-			if err != nil || put.Status != 200 {
-				t.Errorf("PUT %s at %s: %v %v", key, c.urls[requests%7], put, err)
-				return
-			}
-			token = put.Token()
-			get, err := c.Send(c.urls[(requests+3)%7], "GET", api.KeysPath+key, "", api.TokenHeader, token)
-			if err != nil || get.Status != 200 || get.Members["value"] != value {
-				t.Errorf("GET %s at %s: %v %v, want %s", key, c.urls[(requests+3)%7], get, err, value)
-				return
-			}
-			token = get.Token()
-		}
-	})
+	background := load.For(t)
+	session := load.Session{Send: load.Rotate(c.Client, c.urls, 0)}
+	client := background.Repeat(0, func(n int) error { return session.WriteAndRead(fmt.Sprint("key", 2*n%600), n, 200) })
 	before := c.total(t, 2)
 	for _, count := range []int{3, 2, 3} {
 		c.administer(t, c.urls[count], "PUT", api.ShardsPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, count), 200, "Resharding done successfully")
@@ -103,9 +82,8 @@ func testReshard(t *testing.T, c *cluster) {
 			t.Errorf("%d keys before, %d in %d shards", before, after, count)
 		}
 	}
-	close(stop)
-	clients.Wait()
-	t.Logf("%d requests meanwhile", requests)
+	background.Stop()
+	t.Logf("%d requests meanwhile", 2*client.Completed())
 	c.administer(t, c.urls[0], "PUT", api.ShardsPath+"reshard", `{"shard-count":2}`, 200, "Resharding done successfully")
 }
 

@@ -9,6 +9,7 @@ package docker
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/signal"
@@ -21,6 +22,9 @@ import (
 // cleanup.
 const maxDuration = 19 * time.Minute
 
+// timePerMiB is the additional time for the data of TestBeyondMemory.
+const timePerMiB = 500 * time.Millisecond
+
 // rig is the engine that all tests share.
 var rig *engine
 
@@ -29,7 +33,8 @@ func TestMain(m *testing.M) { os.Exit(run(m)) }
 func run(m *testing.M) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	ctx, cancel := context.WithTimeout(ctx, maxDuration)
+	flag.Parse()
+	ctx, cancel := context.WithTimeout(ctx, maxDuration+time.Duration(max(0, *dataMiB))*timePerMiB)
 	defer cancel()
 	var err error
 	if rig, err = newEngine(ctx); err != nil {

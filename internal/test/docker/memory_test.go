@@ -32,7 +32,7 @@ func TestLittleMemory(t *testing.T) {
 		}
 		var all sync.WaitGroup
 		for w := range writers {
-			value := `{"value":"` + strings.Repeat("x", []int{10, 1000, 300_000}[(w+round)%3]) + `"}`
+			value := `{"value":["` + strings.Repeat("x", []int{10, 1000, 300_000}[(w+round)%3]) + `"]}` // arrays stay in memory
 			all.Go(func() {
 				for i := 0; writing(); i++ {
 					key := fmt.Sprintf("%s%d-%d-%d", api.KeysPath, round, w, i)

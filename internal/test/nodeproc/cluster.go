@@ -97,7 +97,7 @@ func (c *Cluster) WaitReady(ctx context.Context, nodes ...int) error {
 				cancel()
 				return fmt.Errorf("it has exited:\n%s", c.Nodes[i].Log())
 			}
-			return checkReady(ctx, address)
+			return CheckReady(ctx, address)
 		})
 		if err != nil {
 			return fmt.Errorf("%s is not ready: %w", address, err)
@@ -106,8 +106,9 @@ func (c *Cluster) WaitReady(ctx context.Context, nodes ...int) error {
 	return nil
 }
 
-// checkReady uses plain HTTP, which even a node with TLS accepts for its probes.
-func checkReady(ctx context.Context, address string) error {
+// CheckReady returns an error unless a node is ready. It uses plain HTTP, which even a node with TLS accepts for
+// its probes.
+func CheckReady(ctx context.Context, address string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/readyz", nil)
 	if err != nil {
 		return err

@@ -15,6 +15,7 @@ import (
 // A Process is a server that has been started. On Linux, it is killed if this process exits.
 type Process struct {
 	cmd    *exec.Cmd
+	pid    int
 	log    logBuffer
 	exited chan struct{}
 }
@@ -36,6 +37,7 @@ func Start(cmd *exec.Cmd, launch Launcher) (*Process, error) {
 	if err := launch(cmd); err != nil {
 		return nil, err
 	}
+	p.pid = cmd.Process.Pid
 	go func() {
 		_ = cmd.Wait() // ProcessState has the result
 		close(p.exited)
@@ -44,7 +46,10 @@ func Start(cmd *exec.Cmd, launch Launcher) (*Process, error) {
 }
 
 // PID returns the id of the process.
-func (p *Process) PID() int { return p.cmd.Process.Pid }
+func (p *Process) PID() int { return p.pid }
+
+// SetPID changes the result of PID, for a command such as docker that runs the server in another process.
+func (p *Process) SetPID(pid int) { p.pid = pid }
 
 // Log returns what the process has written to its standard error so far.
 func (p *Process) Log() string { return p.log.String() }

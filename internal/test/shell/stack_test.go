@@ -135,6 +135,24 @@ func TestStackFaultsReachNodes(t *testing.T) {
 	}
 }
 
+// TestStackLoadsColdValues checks that kvnode reads values back from its disk in a run with a budget.
+func TestStackLoadsColdValues(t *testing.T) {
+	basic := stack.Scenarios(stackPrograms(t))[0]
+	for seed := range uint64(12) {
+		if !stack.HasColdValues(seed) {
+			continue
+		}
+		result := basic.Run(seed)
+		if result.Failure != nil {
+			t.Fatalf("seed %d: %s", seed, result.Failure.Explanation)
+		}
+		if result.Tally.At(stack.CountLoading, 0) > 0 {
+			return
+		}
+	}
+	t.Error("no process has loaded a cold value")
+}
+
 // TestStackCapsules replays the runs that have shown bugs.
 func TestStackCapsules(t *testing.T) {
 	programs := stackPrograms(t)

@@ -15,6 +15,7 @@
 //	chunks.go    the framing of that log and of the manifest
 //	merge.go     the records of all files in order
 //	history.go   which records a gap may hide
+//	lookup.go    single records of one table, for the repair of a running node
 package salvage
 
 import (

@@ -2,6 +2,7 @@ package salvage
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -25,6 +26,17 @@ type table struct {
 type entryBlock struct {
 	offset, size int
 	lastKey      string
+}
+
+// read returns the entries of b. ok is false if it has become unreadable.
+func (b entryBlock) read(file io.ReaderAt) (entries []entry, ok bool, err error) {
+	stored := make([]byte, b.size)
+	if _, err := file.ReadAt(stored, int64(b.offset)); err != nil && !isLost(err) {
+		return nil, false, err
+	}
+	contents, _ := readBlock(stored, b.size)
+	entries, ok = decodeEntries(contents)
+	return entries, ok, nil
 }
 
 // tableScan is one pass over the bytes of a table.
@@ -145,12 +157,10 @@ func (s *tableScan) addGap(from, end string) {
 
 // read reads a block again.
 func (t *table) read(b entryBlock) ([]entry, error) {
-	stored := make([]byte, b.size)
-	if _, err := t.file.ReadAt(stored, int64(b.offset)); err != nil && !isLost(err) {
+	entries, ok, err := b.read(t.file)
+	if err != nil {
 		return nil, err
 	}
-	contents, _ := readBlock(stored, b.size)
-	entries, ok := decodeEntries(contents)
 	if !ok {
 		return nil, fmt.Errorf("%w: %s has become unreadable at byte %d; copy the directory to another disk",
 			core.ErrDamaged, t.file.Name(), b.offset)

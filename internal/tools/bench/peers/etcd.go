@@ -25,6 +25,11 @@ func serveEtcd(m suite.EtcdMember) error {
 	config.ListenClientUrls, config.AdvertiseClientUrls = urls(m.ClientAddress), urls(m.ClientAddress)
 	config.ListenPeerUrls, config.AdvertisePeerUrls = urls(m.PeerAddress), urls(m.AdvertisedPeerAddress)
 	config.QuotaBackendBytes, config.LogLevel = etcdQuota, "panic"
+	if m.SavesMemory {
+		config.SnapshotCount = 1000
+		config.SnapshotCatchUpEntries = 500
+		config.BackendBatchLimit = 500
+	}
 	if m.Joins {
 		config.ClusterState = embed.ClusterStateFlagExisting
 	}

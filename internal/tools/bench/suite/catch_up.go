@@ -8,6 +8,8 @@ import (
 	"os"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // The outage and the load of the row "return".
@@ -114,14 +116,14 @@ func measureMemoryOfCatchUp(sys *systemUnderTest, count int) (extra float64, err
 		data[i] = max(data[i], live)
 		return err
 	}
-	if err := runConcurrently(len(data), measureData); err != nil {
+	if err := load.Concurrently(len(data), measureData); err != nil {
 		return 0, err
 	}
 	s.network.Connect(regionLink)
 	var over atomic.Bool
 	sampled := make(chan error, 1)
 	go func() {
-		sampled <- runConcurrently(len(peak), func(i int) error {
+		sampled <- load.Concurrently(len(peak), func(i int) error {
 			for !over.Load() {
 				begin := time.Now()
 				live, err := s.markedHeapBytes(i)
@@ -136,7 +138,7 @@ func measureMemoryOfCatchUp(sys *systemUnderTest, count int) (extra float64, err
 	}()
 	err = s.waitForKeys(count)
 	over.Store(true)
-	if err = cmp.Or(err, <-sampled, runConcurrently(len(data), measureData)); err != nil {
+	if err = cmp.Or(err, <-sampled, load.Concurrently(len(data), measureData)); err != nil {
 		return 0, err
 	}
 	fmt.Fprintf(os.Stderr, "%d keys: the source has %.0f MiB and at most %.0f, the receiver %.0f MiB and at most %.0f\n",

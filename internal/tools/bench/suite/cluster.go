@@ -32,6 +32,7 @@ type cluster struct {
 	debug    string            // the first node's pprof address, or ""
 	client   http.Client
 	security credentials
+	launch   nodeproc.Launcher
 	releases []func() // of the reserved ports
 }
 
@@ -42,6 +43,7 @@ func newCluster(o options) *cluster {
 		ctx:      o.ctx,
 		record:   o.record,
 		security: o.security,
+		launch:   o.launch,
 	}
 	s.client.Timeout = time.Minute // some responses wait for a state transfer
 	if o.security.tlsConfig != nil {
@@ -129,7 +131,7 @@ func (s *cluster) startNode(i int, args ...string) error {
 	if i == 0 && s.debug != "" {
 		args = append(args, "--debug-address", s.debug)
 	}
-	return s.Start(s.ctx, i, nodeproc.Options{Args: args, Log: os.Stderr})
+	return s.Start(s.ctx, i, nodeproc.Options{Args: args, Log: os.Stderr, Launch: s.launch})
 }
 
 // startTrivialHTTPServer starts the trivial HTTP server whose throughput is the reference for the nodes' throughput,
@@ -143,7 +145,7 @@ func (s *cluster) startTrivialHTTPServer() (address string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if s.ceiling, err = startServerProcess(s.ctx, "", self, ceilingCommand, addresses[0]); err != nil {
+	if s.ceiling, err = startServerProcess(s.ctx, nil, "", self, ceilingCommand, addresses[0]); err != nil {
 		return "", err
 	}
 	return addresses[0], s.waitUntilServing(addresses[0])

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // compareAndSwapBench is the benchmark in which clients increment keys with conditional writes. The clients start out
@@ -80,7 +82,7 @@ func (c compareAndSwapBench) setupSequitur(sys *systemUnderTest, counterAt func(
 // keys. A round has two results: the successful increments per second, and the fairness, which is the number of
 // successes of the least successful client divided by the mean.
 func (c compareAndSwapBench) newRoundFunc(counters []counterClient, settle func() error) (roundFunc, error) {
-	if err := runConcurrently(c.keys, func(key int) error { return counters[key].create() }); err != nil {
+	if err := load.Concurrently(c.keys, func(key int) error { return counters[key].create() }); err != nil {
 		return nil, err
 	}
 	least, most := make([]int, c.keys), make([]int, c.keys) // bounds on each key's value
@@ -88,7 +90,7 @@ func (c compareAndSwapBench) newRoundFunc(counters []counterClient, settle func(
 		if err := settle(); err != nil {
 			return err
 		}
-		return runConcurrently(c.clients, func(i int) error {
+		return load.Concurrently(c.clients, func(i int) error {
 			n, err := counters[i].read(true)
 			if key := i % c.keys; err == nil && (n < least[key] || n > most[key]) {
 				err = fmt.Errorf("a counter is %d, which does not match %d acknowledged increments and %d with an unknown outcome", n, least[key], most[key]-least[key])
@@ -98,8 +100,8 @@ func (c compareAndSwapBench) newRoundFunc(counters []counterClient, settle func(
 	}
 	return func(length time.Duration) (roundResult, error) {
 		rejected, unknown, stale := make([]int, c.clients), make([]int, c.clients), make([]bool, c.clients)
-		timely, end := successCounts{make([]int, c.clients), length}, time.Now().Add(length)
-		t, err := repeatForDuration(c.clients, length, func(i, _ int) (success bool, err error) {
+		timely, end := load.Counts{Successes: make([]int, c.clients), Took: length}, time.Now().Add(length)
+		t, err := load.ForDuration(c.clients, length, func(i, _ int) (success bool, err error) {
 			if stale[i] {
 				_, err = counters[i].read(false)
 			}
@@ -107,7 +109,7 @@ func (c compareAndSwapBench) newRoundFunc(counters []counterClient, settle func(
 				success, err = counters[i].increment()
 			}
 			if success && time.Now().Before(end) { // later successes face less contention, so they do not count
-				timely.successes[i]++
+				timely.Successes[i]++
 			}
 			stale[i] = err != nil || success && c.keys < c.clients // only a shared key must be read again
 			if errors.Is(err, errOutcomeUnknown) {
@@ -121,9 +123,9 @@ func (c compareAndSwapBench) newRoundFunc(counters []counterClient, settle func(
 		if err != nil {
 			return roundResult{}, err
 		}
-		fewest := float64(slices.Min(timely.successes)*c.clients) / float64(max(1, timely.total()))
-		out := roundResult{values: []float64{timely.perSecond(), fewest}, done: t.total()}
-		for i, n := range t.successes {
+		fewest := float64(slices.Min(timely.Successes)*c.clients) / float64(max(1, timely.Total()))
+		out := roundResult{values: []float64{timely.PerSecond(), fewest}, done: t.Total()}
+		for i, n := range t.Successes {
 			least[i%c.keys] += n
 			most[i%c.keys] += n + unknown[i]
 			out.rejected += rejected[i]

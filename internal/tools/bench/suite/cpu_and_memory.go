@@ -62,34 +62,11 @@ func (m memoryUsage) String() string {
 // memoryUsage returns the nodes' memory use, or zero if the OS does not report it.
 func (s *cluster) memoryUsage() (m memoryUsage) {
 	for i, p := range s.Nodes {
-		now, peak := residentMemoryOf(p.PID())
+		now, peak := nodeproc.ResidentMemory(p.PID())
 		m.most, m.peak = max(m.most, now), max(m.peak, peak)
 		if i == 0 || now < m.least {
 			m.least = now
 		}
 	}
 	return m
-}
-
-// residentMemoryOf returns the current and peak resident memory of a process in bytes, from /proc/PID/status. It
-// returns zeros on systems other than Linux.
-func residentMemoryOf(pid int) (current, peak int64) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-	if err != nil {
-		return 0, 0
-	}
-	for line := range strings.Lines(string(text)) {
-		fields := strings.Fields(line)
-		if len(fields) < 2 {
-			continue
-		}
-		n, _ := strconv.ParseInt(fields[1], 10, 64)
-		switch fields[0] {
-		case "VmRSS:":
-			current = n << 10
-		case "VmHWM:":
-			peak = n << 10
-		}
-	}
-	return current, peak
 }

@@ -12,9 +12,9 @@
 //	main.go                  the benchmarks and their flags
 //	process.go               child processes, which end with the run
 //	cluster.go               a cluster of node processes; convergence.go waits for its replicas to converge
-//	repeat_requests.go       clients that repeat a request for one round
 //	load_generator.go        connections that send requests as fast as they can
 //	keyspace.go              writing and verifying large sets of keys
+//	dataset_clients.go       the same for large values
 //	fixed_rate_sessions.go   sessions that send requests at a fixed rate; latency.go summarizes their latencies
 //	cpu_and_memory.go        CPU time and memory of the nodes
 //	markdown.go              formatting tables and their figures
@@ -39,6 +39,8 @@
 //	catch_up.go              time and memory for a node to catch up on missed writes
 //	restore_delay.go         how much a delay slows down a restore
 //	longest_step.go          the longest step of state transfers, a restore and expiry
+//	cold_values.go           one node with more data than memory
+//	ycsb_cold.go             YCSB with more data than memory; containers.go limits the memory
 //
 // YCSB:
 //
@@ -78,9 +80,12 @@
 //	soak_cluster.go          the nodes in three regions
 //	soak_disk_linux.go       delaying their syncs (soak_disk_other.go)
 //	soak_faults.go           the faults; soak_upgrade.go upgrades the cluster before them
+//	soak_clock.go            a node with a wrong clock
+//	soak_balancer.go         the load balancer of one region
 //	soak_load.go             the clients, and the final checks
 //	soak_session.go          gets, puts and deletes
 //	soak_commands.go         counters, conditional updates, transfers and a lease
+//	soak_documents.go        large values, which exceed the memory
 //	soak_watch.go            watches
 //	soak_metrics.go          the check for resource growth; soak_charts.go renders the charts
 package suite

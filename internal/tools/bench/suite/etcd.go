@@ -18,6 +18,7 @@ type EtcdMember struct {
 	AdvertisedPeerAddress      string // differs from PeerAddress behind a relay
 	InitialCluster             string // as in etcd's flag --initial-cluster
 	Joins                      bool   // the cluster is already running
+	SavesMemory                bool   // keep fewer log entries and uncommitted pages in memory
 }
 
 // EtcdClient is etcd's Go client. Its method Read is linearizable.

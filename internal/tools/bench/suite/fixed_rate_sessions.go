@@ -1,13 +1,15 @@
 package suite
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // fixedRateSessions is a group of clients that together send requests at a fixed rate. Each client sends the causal
@@ -18,8 +20,7 @@ type fixedRateSessions struct {
 	clients  []*rawClient
 	interval time.Duration // between two requests of one session
 	begin    time.Time
-	over     atomic.Bool
-	group    sync.WaitGroup
+	group    *load.Group
 
 	tokens  [][]byte          // by session
 	samples [][]latencySample // by session
@@ -55,8 +56,9 @@ func newSessions(keys *keyspace, clients []*rawClient, rate int, failureLog io.W
 // start starts the sessions, which call send for each request.
 func (s *fixedRateSessions) start(send func(session int, random *rand.Rand) (write bool, err error)) {
 	s.begin = time.Now()
+	s.group = load.NewGroup(context.Background(), nil)
 	for i := range s.clients {
-		s.group.Go(func() { s.runSession(i, send) })
+		s.group.Go(func(running context.Context) { s.runSession(running, i, send) })
 	}
 }
 
@@ -65,18 +67,17 @@ func (s *fixedRateSessions) elapsed() time.Duration { return time.Since(s.begin)
 
 // stopAndCollectSamples stops the load and returns all samples.
 func (s *fixedRateSessions) stopAndCollectSamples() (samples []latencySample) {
-	s.over.Store(true)
-	s.group.Wait()
+	s.group.Stop()
 	for i := range s.samples {
 		samples = append(samples, s.samples[i]...)
 	}
 	return samples
 }
 
-func (s *fixedRateSessions) runSession(i int, send func(int, *rand.Rand) (bool, error)) {
+func (s *fixedRateSessions) runSession(running context.Context, i int, send func(int, *rand.Rand) (bool, error)) {
 	random := rand.New(rand.NewPCG(1, uint64(i)))
 	due := s.interval * time.Duration(i) / time.Duration(len(s.clients))
-	for ; !s.over.Load(); due += s.interval {
+	for ; running.Err() == nil; due += s.interval {
 		time.Sleep(due - s.elapsed())
 		write, err := send(i, random)
 		s.samples[i] = append(s.samples[i], latencySample{due: due, took: s.elapsed() - due, write: write})

@@ -2,16 +2,15 @@ package suite
 
 import (
 	"bytes"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // keyspace tracks the expected value of every key in the cluster.
@@ -34,13 +33,6 @@ func keyPath(key int) string { return keysPath + keyName(key) }
 // both numbers, so a read shows which write it returned.
 func valueForWrite(key int, write uint32) string { return fmt.Sprintf(`"%d-%d"`, key, write) }
 
-// randomText returns incompressible text for the padding of values.
-var randomText = sync.OnceValue(func() string {
-	random := make([]byte, 3<<20)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(random) // never fails
-	return base64.RawURLEncoding.EncodeToString(random)
-})
-
 // value is valueForWrite with padding.
 func (k *keyspace) value(key int, write uint32) string {
 	value := valueForWrite(key, write)
@@ -48,7 +40,7 @@ func (k *keyspace) value(key int, write uint32) string {
 	if missing <= 0 {
 		return value
 	}
-	padding := randomText()[key*k.valueSize%(len(randomText())-missing):][:missing-1]
+	padding := load.Padding(key, write, missing-1)
 	return value[:len(value)-1] + " " + padding + `"`
 }
 
@@ -97,7 +89,7 @@ const (
 // requestEveryKey sends one request for each key. With n clients, client i handles the keys i, i+n, i+2n and so on. It
 // calls handle with every response or error, and stops if handle returns an error.
 func (k *keyspace) requestEveryKey(clients []*rawClient, request func(key int) []byte, handle func(key int, c *rawClient, err error) error) error {
-	return runConcurrently(len(clients), func(i int) (err error) {
+	return load.Concurrently(len(clients), func(i int) (err error) {
 		for first := i; first < len(k.writes) && err == nil; first += pipelineDepth * len(clients) {
 			last := min(len(k.writes), first+pipelineDepth*len(clients))
 			err = k.sendPipelinedBatch(clients[i], first, last, len(clients), request, handle)
@@ -141,7 +133,7 @@ const transactionKeys = 128
 // writeAllKeysInBatches is a faster writeAllKeys for a cluster of one shard. It uses transactions, and adds the JSON
 // fields that extra returns to each write.
 func (k *keyspace) writeAllKeysInBatches(clients []*rawClient, extra func() string) error {
-	return runConcurrently(len(clients), func(i int) (err error) {
+	return load.Concurrently(len(clients), func(i int) (err error) {
 		for first := i * transactionKeys; first < len(k.writes) && err == nil; first += len(clients) * transactionKeys {
 			var changes []string
 			for key, fields := first, extra(); key < min(first+transactionKeys, len(k.writes)); key++ {

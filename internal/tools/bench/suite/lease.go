@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 const (
@@ -121,7 +122,7 @@ func measureLock(o options, start func(*systemUnderTest) ([]lockFunc, int, error
 		return nil, err
 	}
 	r, end := new(lockResult), time.Now().Add(o.period)
-	err = runConcurrently(leaseWorkers+1, func(worker int) (err error) {
+	err = load.Concurrently(leaseWorkers+1, func(worker int) (err error) {
 		if worker == leaseWorkers {
 			time.Sleep(o.period / 2)
 			return sys.processes[victim].Signal(os.Kill)

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // rawClient is a minimal HTTP or Redis client on a single connection. It is not safe for concurrent use.
@@ -164,18 +166,18 @@ func (l *loadGenerator) close() {
 // responses per second.
 func (l *loadGenerator) measureRate(requests [][]byte, duration time.Duration) (float64, error) {
 	t, err := l.countResponses(requests, duration)
-	return t.perSecond(), err
+	return t.PerSecond(), err
 }
 
 // countResponses is like measureRate, but returns the number of responses on each connection.
-func (l *loadGenerator) countResponses(requests [][]byte, duration time.Duration) (successCounts, error) {
+func (l *loadGenerator) countResponses(requests [][]byte, duration time.Duration) (load.Counts, error) {
 	deadline := time.Now().Add(duration + requestTimeout)
 	for _, c := range l.clients {
 		if err := c.conn.SetDeadline(deadline); err != nil {
-			return successCounts{}, err
+			return load.Counts{}, err
 		}
 	}
-	return repeatForDuration(len(l.clients), duration, func(i, n int) (bool, error) {
+	return load.ForDuration(len(l.clients), duration, func(i, n int) (bool, error) {
 		// Each connection starts at a different offset in requests, so that two connections rarely use the same key at
 		// the same time.
 		c, next := l.clients[i], i*len(requests)/len(l.clients)+n

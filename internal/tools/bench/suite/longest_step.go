@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/relay"
 )
 
@@ -63,7 +64,7 @@ func (s *relayedCluster) longestStepDuring(name string, phase func() error) (flo
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	var w stepWatch
-	if err := runConcurrently(len(s.Nodes), func(i int) error { return w.follow(ctx, s, i) }); err != nil {
+	if err := load.Concurrently(len(s.Nodes), func(i int) error { return w.follow(ctx, s, i) }); err != nil {
 		return 0, err
 	}
 	begin := time.Now()

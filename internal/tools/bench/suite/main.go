@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
 // options holds the command-line flags and other settings of a benchmark run.
@@ -23,8 +24,9 @@ type options struct {
 	peers   *Peers          // nil in the program that lacks them
 	strict  bool
 	durable bool
-	data    string   // data directory of the nodes; if empty, they run in memory
-	env     []string // additional environment variables of the nodes
+	data    string            // data directory of the nodes; if empty, they run in memory
+	env     []string          // additional environment variables of the nodes
+	launch  nodeproc.Launcher // starts the servers; nil means as child processes
 	profile string
 	heap    bool // the first node serves heap profiles
 
@@ -44,6 +46,7 @@ type options struct {
 	rate   int           // requests per second
 	period time.Duration // length of each measured phase
 
+	dataMiB    int    // of large values in a soak test
 	baseKvnode string // binary of the release from which a soak test upgrades
 
 	base     string      // earlier commit to compare with
@@ -148,10 +151,11 @@ func (o *options) selectBenchmark(name string, flags *flag.FlagSet) func(options
 func (o *options) addSoakFlags(flags *flag.FlagSet) {
 	flags.IntVar(&o.rate, "rate", 50, "calls per second")
 	flags.DurationVar(&o.period, "for", 10*time.Minute, "duration of the test, including the upgrade")
+	flags.IntVar(&o.dataMiB, "data", soakDataMiB, "MiB of large values, which are written before the test begins")
 	flags.StringVar(&o.picture, "picture", "soak.html", "output file for the charts")
 	flags.StringVar(&o.base, "base", "", "start on this release or commit, and upgrade under load before the faults begin")
 	flags.StringVar(&o.baseKvnode, "base-kvnode", "", "like -base, but start on this kvnode binary")
-	flags.StringVar(&o.only, "only", "", "inject only the faults whose name contains this text")
+	flags.StringVar(&o.only, "only", "", "inject only the faults whose name contains one of these comma-separated texts")
 }
 
 func (o *options) addTableFlags(flags *flag.FlagSet) {
@@ -159,7 +163,7 @@ func (o *options) addTableFlags(flags *flag.FlagSet) {
 	o.addBaseFlag(flags, lastRelease())
 	flags.IntVar(&o.keys, "keys", 200_000, "number of keys for the memory row; GET and PUT use at most 1,000")
 	flags.BoolVar(&o.rivals, "rivals", true, "also measure etcd and Redis")
-	flags.Float64Var(&o.scale, "scale", 1, "factor for the data and the outages in the rows about state transfer and many watches")
+	flags.Float64Var(&o.scale, "scale", 1, "factor for the data and the outages in the rows about state transfer, cold values and many watches")
 }
 
 func (o *options) addYCSBFlags(flags *flag.FlagSet) {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // The overload benchmark doubles the number of clients that send transactions without conflicts to two shards. The
@@ -63,15 +65,15 @@ func reportOverload(w io.Writer, rates []float64) error {
 
 // measureOverloadLevel counts the responses in one round. It leaves out the time in which the queues fill and drain.
 func measureOverloadLevel(o options, s *cluster, clients int) (overloadLevel, error) {
-	var load loadGenerator
-	defer load.close()
+	var generator loadGenerator
+	defer generator.close()
 	var writers []*overloadWriter
 	for i := range clients {
 		conn, err := connect(s.Addresses[i%len(s.Addresses)], nil)
 		if err != nil {
 			return overloadLevel{}, err
 		}
-		load.clients = append(load.clients, conn)
+		generator.clients = append(generator.clients, conn)
 		writers = append(writers, newOverloadWriter(conn, i, o.keys))
 	}
 	var committed, rejected atomic.Int64
@@ -95,7 +97,7 @@ func measureOverloadLevel(o options, s *cluster, clients int) (overloadLevel, er
 		measured <- level
 	})
 	defer timer.Stop()
-	_, err := repeatForDuration(clients, warmUp+o.roundTime, func(i, _ int) (bool, error) {
+	_, err := load.ForDuration(clients, warmUp+o.roundTime, func(i, _ int) (bool, error) {
 		ok, err := writers[i].tryCommit()
 		if ok {
 			committed.Add(1)

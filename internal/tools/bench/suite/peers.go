@@ -93,7 +93,10 @@ func runWithPeers(ctx context.Context, args []string) error {
 	}
 	fmt.Fprintln(os.Stderr, "building etcd and NATS, which takes minutes the first time")
 	program := filepath.Join(root, "bin", "bench-peers") // a fixed path saves linking it again
-	if err := runProgram(ctx, "go", "-C", filepath.Join(root, "internal", "tools", "bench", "peers"), "build", "-buildvcs=false", "-o", program, "."); err != nil {
+	module := filepath.Join(root, "internal", "tools", "bench", "peers")
+	build := newInterruptibleCommand(ctx, "go", "-C", module, "build", "-buildvcs=false", "-o", program, ".")
+	build.Env = append(build.Environ(), "CGO_ENABLED=0") // it also runs in empty containers
+	if err := runCommand(ctx, build); err != nil {
 		return err
 	}
 	c := newInterruptibleCommand(ctx, program, args...)

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,10 +17,10 @@ import (
 
 // startServerProcess starts a server in the directory dir, and discards its standard output. The server is killed when
 // ctx is done.
-func startServerProcess(ctx context.Context, dir, program string, args ...string) (*nodeproc.Process, error) {
+func startServerProcess(ctx context.Context, launch nodeproc.Launcher, dir, program string, args ...string) (*nodeproc.Process, error) {
 	c := exec.CommandContext(ctx, program, args...)
 	c.Dir, c.Stderr = dir, os.Stderr
-	return nodeproc.Start(c, nil)
+	return nodeproc.Start(c, launch)
 }
 
 // newInterruptibleCommand returns a command for a program that exits by itself, unlike a server. When ctx is done, the
@@ -49,8 +50,9 @@ func runProgram(ctx context.Context, program string, args ...string) error {
 }
 
 // buildProgram builds a package of the source tree in dir, with the flags of the image and the release archives.
-func buildProgram(ctx context.Context, dir, pkg, output string) error {
-	c := newInterruptibleCommand(ctx, "go", "-C", dir, "build", "-trimpath", "-ldflags=-s -w", "-o", output, pkg)
+func buildProgram(ctx context.Context, dir, pkg, output string, flags ...string) error {
+	args := slices.Concat([]string{"-C", dir, "build", "-trimpath", "-ldflags=-s -w", "-o", output}, flags, []string{pkg})
+	c := newInterruptibleCommand(ctx, "go", args...)
 	c.Env = append(c.Environ(), "CGO_ENABLED=0")
 	return runCommand(ctx, c)
 }

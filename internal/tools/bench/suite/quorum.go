@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // quorumBench is the benchmark of requests that need a majority in both Sequitur and etcd: linearizable reads, or
@@ -43,10 +44,10 @@ func (b quorumBench) setup(sys *systemUnderTest) (roundFunc, error) {
 		request = quorumClient.write
 	}
 	return func(length time.Duration) (roundResult, error) {
-		t, err := repeatForDuration(len(clients), length, func(i, n int) (bool, error) {
+		t, err := load.ForDuration(len(clients), length, func(i, n int) (bool, error) {
 			return true, request(clients[i], keys[(i*len(keys)/len(clients)+n)%len(keys)])
 		})
-		return roundResult{values: []float64{t.perSecond()}, done: t.total()}, err
+		return roundResult{values: []float64{t.PerSecond()}, done: t.Total()}, err
 	}, nil
 }
 

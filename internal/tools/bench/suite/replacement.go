@@ -3,6 +3,8 @@ package suite
 import (
 	"errors"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // The data of the row "replace".
@@ -91,7 +93,7 @@ func replaceEtcdMember(sys *systemUnderTest, keys *keyspace) (time.Duration, err
 const lastEtcdKey = "last"
 
 func writeAllKeysToEtcd(leader etcdConnection, keys *keyspace) error {
-	err := runConcurrently(durableClients, func(i int) (err error) {
+	err := load.Concurrently(durableClients, func(i int) (err error) {
 		for key := i; key < len(keys.writes) && err == nil; key += durableClients {
 			err = leader.put(keyName(key), keys.value(key, 0))
 		}

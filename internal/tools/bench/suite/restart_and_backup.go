@@ -76,6 +76,9 @@ func (s *cluster) measureBackupAndRestore(o options, w io.Writer) error {
 		return err
 	}
 	if _, err := pollUntil(reshardTimeout, "the restored node is not ready", func() (bool, error) {
+		if s.Nodes[0].HasExited() {
+			return false, errors.New("the restored node has exited")
+		}
 		return s.requestJSON(nil, http.MethodGet, s.Addresses[0], "/readyz", "") == nil, nil
 	}); err != nil {
 		return err

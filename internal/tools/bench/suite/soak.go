@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"sync"
+	"slices"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // benchSoak runs the soak test: a cluster in three regions serves default clients through an upgrade and through
@@ -16,6 +18,9 @@ import (
 func benchSoak(o options, w io.Writer) (err error) {
 	if o.rate < 1 || o.period < 2*samplingInterval {
 		return fmt.Errorf("-rate must be positive and -for at least %v, got %d and %v", 2*samplingInterval, o.rate, o.period)
+	}
+	if o.dataMiB < 1 {
+		return fmt.Errorf("-data must be positive, got %d", o.dataMiB)
 	}
 	faults, err := selectSoakFaults(o.only)
 	if err != nil {
@@ -45,26 +50,40 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 		return err
 	}
 	defer c.stop()
+	c.earlier = o.baseKvnode
+	operator := &soakOperator{cluster: c, kvnode: o.kvnode, shards: soakShards}
+	if slices.ContainsFunc(faults, func(f soakFault) bool { return f.kind == wrongClockFault }) {
+		if operator.shifted, err = buildShiftedKvnode(ctx, o.scratch); err != nil {
+			return err
+		}
+	}
 	if err := c.bootstrap(cmp.Or(o.baseKvnode, o.kvnode)); err != nil {
 		return err
 	}
+	fmt.Fprintf(w, "writing %d MiB for nodes with a limit of %d MiB\n", o.dataMiB, soakMemoryMiB)
+	documents, err := writeDocuments(c, o.dataMiB)
+	if err != nil {
+		return err
+	}
 	record := newSoakRecord(w)
+	operator.record = record
 	fmt.Fprintf(w, "soak test with %d nodes in %d regions, %v apart, for %v from %s\n",
 		soakNodes, soakRegions, regionLink.RoundTrip, o.period, record.begin.Format("15:04:05.000"))
 	for i, address := range c.Advertised {
 		fmt.Fprintf(w, "node %d is %s in %s\n", i+1, address, regionName(i%soakRegions))
 	}
-	load, err := newSoakLoad(ctx, c, record)
+	clients, err := newSoakLoad(ctx, c, record, documents)
 	if err != nil {
 		return err
 	}
-	defer load.close()
-	loaded, stopSampling := context.WithCancel(ctx)
-	var sampling sync.WaitGroup
-	sampling.Go(func() { repeatEvery(loaded, samplingInterval, func() { record.sampleProcessMetrics(c) }) })
-	stopLoad := load.start(o.rate)
+	defer clients.close()
+	sampling := load.NewGroup(ctx, nil)
+	sampling.RepeatAfter(samplingInterval, samplingInterval, func(int) error {
+		record.sampleProcessMetrics(c)
+		return nil
+	})
+	stopLoad := clients.start(o.rate)
 
-	operator := &soakOperator{cluster: c, record: record, kvnode: o.kvnode, shards: soakShards}
 	if o.baseKvnode != "" {
 		err = operator.upgrade(o.baseKvnode, o.period)
 	}
@@ -73,12 +92,11 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 		err = operator.injectFaults(faults, time.Now().Add(max(o.period-time.Since(record.begin), o.period/2)))
 	}
 	stopLoad()
-	stopSampling()
-	sampling.Wait()
+	sampling.Stop()
 	if err == nil {
-		err = record.during("final checks", "final checks", func() error { return load.checkFinalState(c, o.kvnode) })
+		err = record.during("final checks", "final checks", func() error { return clients.checkFinalState(c, o.kvnode) })
 	}
-	load.stopWatches()
+	clients.watchers.Stop()
 
 	verdict := record.reportVerdict(err)
 	failure := verdict
@@ -90,25 +108,4 @@ func runSoak(o options, faults []soakFault, logs string, w io.Writer) (err error
 	}
 	fmt.Fprintf(w, "charts written to %s\n", o.picture)
 	return verdict
-}
-
-// repeatEvery calls fn after each interval, until ctx is done.
-func repeatEvery(ctx context.Context, interval time.Duration, fn func()) {
-	ticker := time.NewTicker(interval)
-	defer ticker.Stop()
-	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-ticker.C:
-			fn()
-		}
-	}
-}
-
-// sleepUnlessDone waits until d has passed or ctx is done.
-func sleepUnlessDone(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

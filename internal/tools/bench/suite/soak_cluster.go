@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/relay"
@@ -29,6 +30,7 @@ type soakCluster struct {
 	*cluster
 	network    *relay.Network
 	logs       string // directory with a log file for each node
+	earlier    string // the program before the upgrade; it gets no memory limit, since it may need all data in memory
 	pids       [soakNodes]atomic.Int64
 	syncDelays [soakNodes]atomic.Int64 // added to each sync of a node, in nanoseconds
 }
@@ -85,6 +87,9 @@ func (c *soakCluster) start(i int, kvnode string, args ...string) error {
 		return err
 	}
 	defer log.Close()
+	if kvnode != c.earlier {
+		args = append(args, "--max-memory", fmt.Sprint(soakMemoryMiB<<20))
+	}
 	err = c.Start(c.ctx, i, nodeproc.Options{
 		Program: kvnode,
 		Args:    append(args, "--region", regionName(i%soakRegions)),
@@ -103,7 +108,7 @@ func (c *soakCluster) restart(i int, signal os.Signal, downtime time.Duration, k
 	if err := c.Nodes[i].Stop(signal); err != nil {
 		return err
 	}
-	sleepUnlessDone(c.ctx, downtime)
+	load.Sleep(c.ctx, downtime)
 	return c.start(i, kvnode)
 }
 

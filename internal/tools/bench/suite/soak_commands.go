@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // soakCounters are numbers that all regions increment: some with Add, and some with a conditional update.
@@ -178,7 +179,7 @@ func (s *soakLease) holdOnce(c soakCaller) {
 	}
 	s.checkNewHolder(lease.Context(), c.record, lease.FencingToken())
 	if rand.IntN(4) == 0 {
-		sleepUnlessDone(c.ctx, soakLeaseTTL/2)
+		load.Sleep(c.ctx, soakLeaseTTL/2)
 	}
 	c.call("Put", "fenced", func(ctx context.Context) error {
 		return errors.Join(c.store.Put(ctx, "fenced", lease.FencingToken(), client.Holding(lease)), context.Cause(lease.Context()))

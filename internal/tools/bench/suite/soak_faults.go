@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // faultInterval is how long the soak test waits after one fault ends before it injects the next.
@@ -21,6 +23,7 @@ type soakOperator struct {
 	cluster *soakCluster
 	record  *soakRecord
 	kvnode  string // the program under test
+	shifted shiftedKvnode
 	shards  int
 }
 
@@ -35,7 +38,7 @@ type soakFault struct {
 	plan func(o *soakOperator, i int) (details string, act func() error)
 }
 
-// selectSoakFaults returns the faults whose kind contains only.
+// selectSoakFaults returns the faults whose kind contains one of the comma-separated texts in only.
 func selectSoakFaults(only string) ([]soakFault, error) {
 	const deaf, mute, some, all = true, false, true, false
 	var kinds []string
@@ -52,13 +55,15 @@ func selectSoakFaults(only string) ([]soakFault, error) {
 		{"frozen node", false, (*soakOperator).freeze},
 		{"killed leader", true, (*soakOperator).kill},
 		{"killed node", false, (*soakOperator).kill},
+		{wrongClockFault, false, (*soakOperator).wrongClock},
+		{"missing volume", false, withoutDetails((*soakOperator).startWithoutVolume)},
 		{"restart", false, withoutDetails((*soakOperator).restart)},
 		{"replacement", false, withoutDetails((*soakOperator).replace)},
 		{"reshard", false, (*soakOperator).reshard},
 		{"backup", false, withoutDetails((*soakOperator).downloadBackup)},
 	}, func(f soakFault) bool {
 		kinds = append(kinds, f.kind)
-		return !strings.Contains(f.kind, only)
+		return !slices.ContainsFunc(strings.Split(only, ","), func(text string) bool { return strings.Contains(f.kind, text) })
 	})
 	if len(faults) == 0 {
 		return nil, fmt.Errorf("-only %q matches none of the faults: %s", only, strings.Join(kinds, ", "))
@@ -76,7 +81,7 @@ func withoutDetails(act func(*soakOperator, int) error) func(*soakOperator, int)
 func (o *soakOperator) injectFaults(faults []soakFault, end time.Time) error {
 	for {
 		for _, n := range rand.Perm(len(faults)) {
-			sleepUnlessDone(o.cluster.ctx, min(faultInterval, time.Until(end)))
+			load.Sleep(o.cluster.ctx, min(faultInterval, time.Until(end)))
 			if err := o.cluster.ctx.Err(); err != nil || !time.Now().Before(end) {
 				return err
 			}
@@ -140,7 +145,7 @@ func oneWayLinks(deaf, some bool) func(*soakOperator, int) (string, func() error
 					o.cluster.network.Block(i, peer)
 				}
 			}
-			sleepUnlessDone(o.cluster.ctx, lastingFaultDuration())
+			load.Sleep(o.cluster.ctx, lastingFaultDuration())
 			return nil
 		}
 	}
@@ -151,7 +156,7 @@ func (o *soakOperator) slowDisk(i int) (string, func() error) {
 	return fmt.Sprintf(", %v per sync", delay), func() error {
 		o.cluster.syncDelays[i].Store(int64(delay))
 		defer o.cluster.syncDelays[i].Store(0)
-		sleepUnlessDone(o.cluster.ctx, lastingFaultDuration())
+		load.Sleep(o.cluster.ctx, lastingFaultDuration())
 		return nil
 	}
 }
@@ -165,7 +170,7 @@ func (o *soakOperator) freeze(i int) (string, func() error) {
 		if err := process.Signal(syscall.SIGSTOP); err != nil {
 			return err
 		}
-		sleepUnlessDone(o.cluster.ctx, downtime)
+		load.Sleep(o.cluster.ctx, downtime)
 		return process.Signal(syscall.SIGCONT)
 	}
 }
@@ -177,6 +182,31 @@ func (o *soakOperator) kill(i int) (string, func() error) {
 
 func (o *soakOperator) restart(i int) error {
 	return o.cluster.restart(i, syscall.SIGTERM, 0, o.kvnode)
+}
+
+// startWithoutVolume restarts node i in an empty directory. Once it has copied its shard, the outdated volume returns.
+func (o *soakOperator) startWithoutVolume(i int) error {
+	c := o.cluster
+	dir := c.DataDir(i)
+	volume := dir + "-unmounted"
+	unmount := func() error { return os.Rename(dir, volume) }
+	mount := func() error { return errors.Join(os.RemoveAll(dir), os.Rename(volume, dir)) }
+	for _, change := range []func() error{unmount, mount} {
+		if err := c.Nodes[i].Stop(syscall.SIGTERM); err != nil {
+			return err
+		}
+		if err := change(); err != nil {
+			return err
+		}
+		if err := c.start(i, o.kvnode); err != nil {
+			return err
+		}
+		load.Sleep(c.ctx, faultInterval) // the cluster looks healthy until the nodes have noticed the change
+		if err := c.waitUntilHealthy(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // replace removes node i from the cluster's membership, and starts a node with an empty disk in its place.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // soakSessions is the number of sessions that get, put and delete keys in the soak test.
@@ -18,18 +19,19 @@ const soakSessions = 12
 
 // soakLoad is the application in the soak test. It has one client with default settings in each region.
 type soakLoad struct {
-	ctx      context.Context
-	record   *soakRecord
-	stores   []*client.Store // by region
-	seeded   string          // the state of a session that has seen the initial value of every key
-	sessions []*soakSession
-	counters soakCounters
-	accounts soakAccounts
-	lease    soakLease
-	feeds    [soakRegions]soakFeed
-	watches  [soakRegions]soakWatch
+	ctx       context.Context
+	record    *soakRecord
+	stores    []*client.Store // by region
+	seeded    string          // the state of a session that has seen the initial value of every key
+	sessions  []*soakSession
+	documents *load.Dataset
+	counters  soakCounters
+	accounts  soakAccounts
+	lease     soakLease
+	feeds     [soakRegions]soakFeed
+	watches   [soakRegions]soakWatch
 
-	stopWatches func() // ends the watches, and waits for them
+	watchers *load.Group
 }
 
 // soakCaller is a session of the client in one region.
@@ -46,17 +48,10 @@ func (c soakCaller) call(method, key string, fn func(context.Context) error) soa
 }
 
 // newSoakLoad creates the clients, and writes the initial values.
-func newSoakLoad(ctx context.Context, c *soakCluster, record *soakRecord) (*soakLoad, error) {
-	l := &soakLoad{ctx: ctx, record: record, stopWatches: func() {}}
+func newSoakLoad(ctx context.Context, c *soakCluster, record *soakRecord, documents *load.Dataset) (*soakLoad, error) {
+	l := &soakLoad{ctx: ctx, record: record, documents: documents, watchers: load.NewGroup(ctx, nil)}
 	for region := range soakRegions {
-		// The nodes ignore the secret. It tells the network where a connection comes from, so that the client can keep
-		// its own transport.
-		config := client.Config{Region: regionName(region), Secret: "client-in-" + regionName(region), OnFallback: record.reportFallback}
-		c.network.AddClient(config.Secret, soakNodes+region)
-		for i := region; i < soakNodes; i += soakRegions {
-			config.Nodes = append(config.Nodes, c.Advertised[i])
-		}
-		store, err := client.New(config)
+		store, err := c.newClient(region, record)
 		if err != nil {
 			l.close()
 			return nil, err
@@ -75,6 +70,29 @@ func newSoakLoad(ctx context.Context, c *soakCluster, record *soakRecord) (*soak
 	return l, nil
 }
 
+// newClient returns the client of a region.
+func (c *soakCluster) newClient(region int, record *soakRecord) (*client.Store, error) {
+	// The nodes ignore the secret. It tells the network where a connection comes from, so that the client can keep its
+	// own transport.
+	config := client.Config{Region: regionName(region), Secret: "client-in-" + regionName(region), OnFallback: record.reportFallback}
+	c.network.AddClient(config.Secret, soakNodes+region)
+	var backends []string
+	for i := region; i < soakNodes; i += soakRegions {
+		config.Nodes = append(config.Nodes, c.Advertised[i])
+		backends = append(backends, c.Addresses[i])
+	}
+	if region == balancedRegion {
+		balancer, err := startBalancer(c.ctx, backends)
+		if err != nil {
+			return nil, err
+		}
+		fmt.Fprintf(record.log, "the client in %s uses the balancer %s\n", regionName(region), balancer)
+		config.Nodes = []string{balancer}
+		c.network.Refuse(config.Secret) // it cannot reach the addresses that it discovers
+	}
+	return client.New(config)
+}
+
 func (l *soakLoad) newCaller(ctx context.Context, region int) soakCaller {
 	return soakCaller{ctx: client.WithSession(ctx, l.seeded), record: l.record, store: l.stores[region], region: region}
 }
@@ -82,24 +100,23 @@ func (l *soakLoad) newCaller(ctx context.Context, region int) soakCaller {
 // start starts the load, with about rate calls per second. Each kind of call has its own sessions, so a slow one holds
 // up no others. stop waits for the calls in flight, and leaves the watches running.
 func (l *soakLoad) start(rate int) (stop func()) {
-	running, cancel := context.WithCancel(l.ctx)
-	watching, cancelWatches := context.WithCancel(l.ctx)
-	var workers, watchers sync.WaitGroup
+	workers := load.NewGroup(l.ctx, nil)
 	every := func(percent float64, fn func()) { // calls fn at a percentage of rate
 		interval := time.Duration(float64(time.Second) * 100 / percent / float64(rate))
-		workers.Go(func() {
-			sleepUnlessDone(running, rand.N(interval))
-			repeatEvery(running, interval, fn)
+		workers.RepeatAfter(rand.N(interval), interval, func(int) error {
+			fn()
+			return nil // the record has any failure, and the load continues
 		})
 	}
 	for _, session := range l.sessions {
-		every(70.0/soakSessions, session.callAtRandom)
+		every(55.0/soakSessions, session.callAtRandom)
 	}
 	for region := range soakRegions {
 		inSession := func(percent float64, fn func(soakCaller)) {
 			c := l.newCaller(l.ctx, region)
 			every(percent/soakRegions, func() { fn(c) })
 		}
+		inSession(15, l.useDocument)
 		inSession(7, l.counters.add)
 		inSession(4, l.counters.update)
 		inSession(4, l.accounts.transfer)
@@ -107,21 +124,14 @@ func (l *soakLoad) start(rate int) (stop func()) {
 		inSession(3, l.lease.holdOnce)
 		inSession(7, l.feeds[region].publish)
 		inSession(1, listSharedKeys)
-		watchers.Go(func() { l.watches[region].follow(l.newCaller(watching, region)) })
+		l.watchers.Go(func(watching context.Context) { l.watches[region].follow(l.newCaller(watching, region)) })
 	}
-	l.stopWatches = func() {
-		cancelWatches()
-		watchers.Wait()
-	}
-	return func() {
-		cancel()
-		workers.Wait()
-	}
+	return workers.Stop
 }
 
 // close ends the watches, and closes the clients.
 func (l *soakLoad) close() {
-	l.stopWatches()
+	l.watchers.Stop()
 	for _, store := range l.stores {
 		store.Close()
 	}
@@ -135,7 +145,7 @@ func (l *soakLoad) checkFinalState(c *soakCluster, kvnode string) error {
 			l.record.reportViolation("the watch in %s: %v", regionName(region), err)
 		}
 	}
-	l.stopWatches() // the nodes count them as waiting requests
+	l.watchers.Stop() // the nodes count them as waiting requests
 	err := c.waitFor(func() error {
 		if ok, err := c.hasConverged(); ok || err != nil {
 			return err
@@ -164,6 +174,9 @@ func (l *soakLoad) checkFinalState(c *soakCluster, kvnode string) error {
 	}
 	l.counters.checkTotals(l.record, number)
 	l.accounts.checkBalances(l.record, number)
+	if err := checkDocuments(c, l.documents); err != nil {
+		return err
+	}
 	return runProgram(c.ctx, kvnode, "verify", c.Addresses[0]) // compares all keys, and fails if any differ
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"text/tabwriter"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
 // samplingInterval is how often the soak test samples its metrics. Each sample covers the time since the previous one.
@@ -33,7 +35,7 @@ func (s *soakRecord) sampleProcessMetrics(c *soakCluster) {
 	var memory, descriptors, disk []float64
 	for i := range soakNodes {
 		pid := int(c.pids[i].Load())
-		resident, _ := residentMemoryOf(pid)
+		resident, _ := nodeproc.ResidentMemory(pid)
 		memory = append(memory, float64(resident)/(1<<20))
 		descriptors = append(descriptors, float64(countOpenDescriptors(pid)))
 		disk = append(disk, float64(directorySize(c.DataDir(i)))/(1<<20))

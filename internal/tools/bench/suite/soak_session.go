@@ -33,8 +33,9 @@ type soakSession struct {
 
 // privateKeyState is the expected state of a key that only one session writes.
 type privateKeyState struct {
-	generation     int       // incremented to switch keys after a failed write, whose outcome may be unknown
-	value          string    // "" if the key is absent
+	generation     int    // incremented to switch keys after a failed write, whose outcome may be unknown
+	value          string // "" if the key is absent
+	written        time.Time
 	earliest, last time.Time // bounds of the expiry time
 }
 
@@ -59,7 +60,7 @@ func (c *soakSession) put(key string, options ...client.Option) (value string, c
 }
 
 // get returns the value of a key, or "" if it does not exist.
-func (c *soakSession) get(key string) (value string, call soakCall) {
+func (c soakCaller) get(key string) (value string, call soakCall) {
 	call = c.call("Get", key, func(ctx context.Context) error {
 		_, err := c.store.Get(ctx, key, &value)
 		return err
@@ -119,6 +120,7 @@ func (c *soakSession) writePrivateKey(i int) {
 	} else {
 		ttl := time.Duration(1+rand.IntN(30)) * time.Second
 		k.value, call = c.put(key, client.TTL(ttl))
+		k.written = call.from
 		k.earliest, k.last = call.from.Add(ttl-expirySlack), call.to.Add(ttl+expirySlack)
 	}
 	if call.err != nil {
@@ -133,13 +135,14 @@ func (c *soakSession) readPrivateKey(i int) {
 
 // check compares the value that a call found, or "" for none, with the value and expiry time that were last written.
 func (k *privateKeyState) check(record *soakRecord, call soakCall, found string) {
+	tolerance := record.clockErrorSince(k.written)
 	switch {
 	case call.err != nil:
-	case found == "" && k.value != "" && call.to.Before(k.earliest):
+	case found == "" && k.value != "" && call.to.Before(k.earliest.Add(-tolerance)):
 		record.reportViolation("%v took %v and found nothing, %v before %q expires", call, call.took(), k.earliest.Sub(call.to), k.value)
 	case found != "" && found != k.value:
 		record.reportViolation("%v found %q, but its session had written %q", call, found, k.value)
-	case found != "" && call.from.After(k.last):
+	case found != "" && call.from.After(k.last.Add(tolerance)):
 		record.reportViolation("%v found %q, %v after it expired", call, found, call.from.Sub(k.last))
 	}
 }

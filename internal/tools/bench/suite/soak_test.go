@@ -115,3 +115,19 @@ func TestSoakNoticesDifferentReplicas(t *testing.T) {
 	readAtAllNodes(c, record, "k")
 	expect(t, record.reportVerdict(nil), "is 0 at node 1, but 1 at node 2")
 }
+
+func TestClockEditApplies(t *testing.T) {
+	if _, err := editClockSource("../../../.."); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestOnlyWrongClocksExcuseExpiry(t *testing.T) {
+	record := newSoakRecord(io.Discard)
+	record.faults = []faultRecord{{kind: wrongClockFault, to: time.Minute}, {kind: "restart"}}
+	for written, want := range map[time.Duration]time.Duration{time.Minute: clockError, time.Minute + clockError: 0} {
+		if got := record.clockErrorSince(record.begin.Add(written)); got != want {
+			t.Errorf("a write at %v has the tolerance %v, want %v", written, got, want)
+		}
+	}
+}

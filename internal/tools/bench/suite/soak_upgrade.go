@@ -5,13 +5,15 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // upgrade upgrades a cluster that runs the program earlier, as docs/store/operations.md describes. A canary goes first,
 // and is rolled back once. period is the duration of the whole test.
 func (o *soakOperator) upgrade(earlier string, period time.Duration) error {
 	c, pause := o.cluster, min(period/30, 2*time.Minute)
-	sleepUnlessDone(c.ctx, pause)
+	load.Sleep(c.ctx, pause)
 	err := o.step("backup", "backup of the cluster before the upgrade", func() error {
 		if err := runProgram(c.ctx, earlier, "backup", "--cluster", c.Addresses[0], filepath.Join(c.Data, "backup")); err != nil {
 			return err
@@ -29,7 +31,7 @@ func (o *soakOperator) upgrade(earlier string, period time.Duration) error {
 		return o.step(kind, fmt.Sprintf("%s: node %d", kind, i+1), func() error {
 			err := c.restart(i, syscall.SIGTERM, 0, kvnode)
 			if err == nil {
-				sleepUnlessDone(c.ctx, watchFor)
+				load.Sleep(c.ctx, watchFor)
 			}
 			return err
 		})

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/tools/checkout"
@@ -60,6 +61,10 @@ type roundResult struct {
 	values   []float64
 	done     int // successful operations; 0 if not counted
 	rejected int // rejected operations, which values does not include
+}
+
+func throughputResult(counts load.Counts) roundResult {
+	return roundResult{values: []float64{counts.PerSecond()}, done: counts.Total()}
 }
 
 // tableCell holds the results of all rounds of one benchmark on one system.
@@ -118,7 +123,7 @@ func (sys *systemUnderTest) reserveAddresses(n int) ([]string, error) {
 
 // startProcess starts a server, which is killed when the benchmark ends.
 func (sys *systemUnderTest) startProcess(program string, args ...string) error {
-	p, err := startServerProcess(sys.ctx, sys.scratch, program, args...)
+	p, err := startServerProcess(sys.ctx, sys.launch, sys.scratch, program, args...)
 	if err != nil {
 		return err
 	}
@@ -199,7 +204,7 @@ func (t *comparisonTable) measureAndPrint(rows []benchmarkRow, w io.Writer) erro
 			return err
 		}
 		for col, c := range m.cells {
-			if c != nil && c.err != nil {
+			if c != nil && c.err != nil && !errors.Is(c.err, errNeedsDocker) {
 				failed = errors.Join(failed, fmt.Errorf("%s, %s: %w", r.name, t.columnTitle(systemColumn(col)), c.err))
 			}
 		}
@@ -244,6 +249,9 @@ func (t *comparisonTable) measureRow(r benchmarkRow) benchmarkRowResults {
 		entrants[col], m.cells[col] = e, c
 		if c.missing = !isInstalled(col); !c.missing {
 			turns[col], c.err = e.startAndWarmUp(r)
+		}
+		if c.err != nil {
+			fmt.Fprintf(t.progress, "%-12s %-12s %v\n", r.name, t.columnTitle(col), c.err)
 		}
 	}
 	rounds, length := t.rounds, t.roundTime

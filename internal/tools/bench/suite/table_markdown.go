@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -126,6 +127,8 @@ func (m benchmarkRowResults) formatCell(lineIndex int, col systemColumn) string 
 		return ""
 	case c.missing:
 		return "not installed"
+	case errors.Is(c.err, errNeedsDocker):
+		return c.err.Error()
 	case c.err != nil:
 		return "failed"
 	}
@@ -155,7 +158,7 @@ func (t *comparisonTable) printFootnotes(w io.Writer, all []benchmarkRowResults,
 		fmt.Fprintf(w, "These rows ran without alternating rounds: %s.\n", strings.Join(single, ", "))
 	}
 	if t.scale != 1 {
-		fmt.Fprintf(w, "The rows about state transfer ran with %g times the data and outages that their names state.\n", t.scale)
+		fmt.Fprintf(w, "The rows about state transfer and cold values ran with %g times the stated data and outages.\n", t.scale)
 	}
 	for _, col := range measuredColumns(all) {
 		for _, m := range all {

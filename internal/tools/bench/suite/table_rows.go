@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 )
 
 // Numbers of clients.
@@ -35,7 +34,7 @@ func allBenchmarkRows() []benchmarkRow {
 	row := func(name string, columns []systemColumn, schedule roundSchedule, setup func(*systemUnderTest) (roundFunc, error), lines ...reportedMetric) benchmarkRow {
 		return benchmarkRow{name, columns, schedule, setup, lines}
 	}
-	return append([]benchmarkRow{
+	return slices.Concat([]benchmarkRow{
 		row("get", with(colCeiling, colEtcd, colRedis), normalRounds, throughputBench{"GET", defaultClients, false}.setup,
 			gain("GETs per second at an owner of the key")),
 		row("put", with(colRedis), normalRounds, throughputBench{"PUT", defaultClients, false}.setup,
@@ -80,7 +79,7 @@ func allBenchmarkRows() []benchmarkRow {
 			cost("first simulated start of an HTTP program after an edit, in seconds")),
 		row("memory", with(colRedis), singleRound, setupMemoryPerKey,
 			cost("bytes per key, in addition to the key and its value")),
-	}, stateTransferRows()...)
+	}, stateTransferRows(), coldValueRows())
 }
 
 func watchedKeysRow(name, clients string, keysPerClient int) benchmarkRow {
@@ -95,12 +94,10 @@ func watchedKeysRow(name, clients string, keysPerClient int) benchmarkRow {
 // stateTransferRows returns the benchmarks in which nodes copy or drop much data.
 func stateTransferRows() []benchmarkRow {
 	row := func(name string, measure func(*systemUnderTest) ([]float64, error), lines ...reportedMetric) benchmarkRow {
-		return benchmarkRow{name, []systemColumn{colTree}, singleRound, func(sys *systemUnderTest) (roundFunc, error) {
-			return func(time.Duration) (roundResult, error) {
-				values, err := measure(sys)
-				return roundResult{values: values}, err
-			}, nil
-		}, lines}
+		return benchmarkRow{name, []systemColumn{colTree}, singleRound, measuredOnce(func(sys *systemUnderTest) (roundResult, error) {
+			values, err := measure(sys)
+			return roundResult{values: values}, err
+		}), lines}
 	}
 	replace := row("replace", measureReplacement,
 		cost("replacing a node with 200 MB, at 80 ms and 100 Mbit/s, in seconds"),

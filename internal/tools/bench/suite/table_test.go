@@ -54,6 +54,14 @@ func TestStateTransferRows(t *testing.T) {
 	checkRows(t, o)
 }
 
+// TestColdValueRows does the same for the rows about cold values that need no Docker.
+func TestColdValueRows(t *testing.T) {
+	tier.Full(t)
+	o := tiny(t)
+	o.rows = []string{"hot-get", "fitting-put", "cold", "capacity-16k", "capacity-1k", "peak-memory"}
+	checkRows(t, o)
+}
+
 func checkRows(t *testing.T, o options) {
 	t.Helper()
 	var out strings.Builder

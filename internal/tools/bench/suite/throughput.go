@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // throughputBench is the benchmark in which many connections to one process send one kind of request as fast as they
@@ -51,7 +53,7 @@ func (b throughputBench) newRoundFunc(sys *systemUnderTest, address string, requ
 	}
 	return func(length time.Duration) (roundResult, error) {
 		t, err := l.countResponses(requests, length)
-		return t.toRoundResult(), err
+		return throughputResult(t), err
 	}, nil
 }
 
@@ -110,7 +112,7 @@ func (b throughputBench) setupEtcd(sys *systemUnderTest) (roundFunc, error) {
 	for i := range keys {
 		keys[i] = fmt.Sprintf("key-%d", i)
 	}
-	if err := runConcurrently(b.connections, func(client int) (err error) {
+	if err := load.Concurrently(b.connections, func(client int) (err error) {
 		for i := client; i < len(keys) && err == nil; i += b.connections {
 			err = leader.put(keys[i], plainValue)
 		}
@@ -119,7 +121,7 @@ func (b throughputBench) setupEtcd(sys *systemUnderTest) (roundFunc, error) {
 		return nil, err
 	}
 	return func(length time.Duration) (roundResult, error) {
-		t, err := repeatForDuration(b.connections, length, func(client, n int) (bool, error) {
+		t, err := load.ForDuration(b.connections, length, func(client, n int) (bool, error) {
 			key := keys[(client*len(keys)/b.connections+n)%len(keys)]
 			if b.isWriteWorkload() {
 				return true, leader.put(key, plainValue)
@@ -130,7 +132,7 @@ func (b throughputBench) setupEtcd(sys *systemUnderTest) (roundFunc, error) {
 			}
 			return true, err
 		})
-		return t.toRoundResult(), err
+		return throughputResult(t), err
 	}, nil
 }
 

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // Parameters of the bank accounts in the benchmark that transfers money with transactions.
@@ -83,14 +85,14 @@ func (b *transferBench) createAccounts(s *cluster, accounts int) error {
 
 func (b *transferBench) runRound(length time.Duration) (roundResult, error) {
 	var rejected atomic.Int64
-	t, err := repeatForDuration(len(b.writers), length, func(i, _ int) (bool, error) {
+	t, err := load.ForDuration(len(b.writers), length, func(i, _ int) (bool, error) {
 		made, err := b.tryRandomTransfer(b.writers[i])
 		if !made {
 			rejected.Add(1)
 		}
 		return made, err
 	})
-	out := t.toRoundResult()
+	out := throughputResult(t)
 	out.rejected = int(rejected.Load())
 	return out, err
 }

@@ -9,6 +9,8 @@ import (
 	"net/http/httputil"
 	"slices"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 const (
@@ -73,7 +75,7 @@ func (w writerAndWatcher) newRoundFunc(sys *systemUnderTest, timeout time.Durati
 	writes := 0
 	return func(length time.Duration) (roundResult, error) {
 		var took latencies
-		if _, err := repeatForDuration(1, length, func(_, _ int) (bool, error) {
+		if _, err := load.ForDuration(1, length, func(_, _ int) (bool, error) {
 			time.Sleep(meanPause/2 + rand.N(meanPause))
 			writes++
 			delay, err := w.measureOneWrite(watchedKey(writes), arrivals, timeout)

@@ -9,6 +9,9 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
 const (
@@ -64,13 +67,13 @@ type watchFleet struct {
 
 // measure returns the median and the 99th percentile of the latency, the memory, and the time to reconnect.
 func (f *watchFleet) measure(length time.Duration) (roundResult, error) {
-	before, _ := residentMemoryOf(f.pid)
+	before, _ := nodeproc.ResidentMemory(f.pid)
 	descriptors := countOpenDescriptors(f.pid)
 	var after int64
 	var took latencies
 	if err := f.whileConnected(func() (err error) {
 		took, err = f.measureLatency(longRoundFactor * length)
-		after, _ = residentMemoryOf(f.pid)
+		after, _ = nodeproc.ResidentMemory(f.pid)
 		return err
 	}); err != nil {
 		return roundResult{}, err
@@ -100,7 +103,7 @@ func (f *watchFleet) awaitDisconnection(descriptors int) error {
 
 func (f *watchFleet) measureLatency(length time.Duration) (took latencies, err error) {
 	order := rand.Perm(len(f.keys))
-	_, err = repeatForDuration(1, length, func(_, n int) (bool, error) {
+	_, err = load.ForDuration(1, length, func(_, n int) (bool, error) {
 		time.Sleep(meanPause/2 + rand.N(meanPause))
 		delay, err := writerAndWatcher{write: f.write}.measureOneWrite(f.keys[order[n%len(order)]], f.arrivals, requestTimeout)
 		took = append(took, delay)
@@ -145,7 +148,7 @@ func (f *watchFleet) whileConnected(fn func() error) error {
 	defer running.Wait()
 	ctx, disconnect := context.WithCancel(f.ctx)
 	defer disconnect()
-	if err := runConcurrently(defaultClients, func(first int) (err error) {
+	if err := load.Concurrently(defaultClients, func(first int) (err error) {
 		for i := first; i < len(f.watches) && err == nil; i += defaultClients {
 			err = f.connect(ctx, f.watches[i], &running)
 		}

@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
@@ -56,13 +55,14 @@ func (t *ycsbTarget) runTurn(w ycsbWorkload, rate float64, length time.Duration)
 	defer time.AfterFunc(2*length+requestTimeout, func() { cancel(context.DeadlineExceeded) }).Stop()
 	send := t.newSender(ctx, w)
 	servers, clients := cpuTimeOfAll(t.sys.processes), cpuTimeOf(os.Getpid())
+	var counts load.Counts
 	if rate > 0 {
-		turn, err = sendAtRate(defaultClients, rate, length, send)
+		counts, turn.latencies, err = load.AtRate(defaultClients, rate, length, send)
 	} else {
-		var counts successCounts
-		counts, err = repeatForDuration(defaultClients, length, func(i, _ int) (bool, error) { return true, send(i) })
-		turn = ycsbTurn{requests: counts.total(), took: counts.took}
+		counts, err = load.ForDuration(defaultClients, length, func(i, _ int) (bool, error) { return true, send(i) })
 	}
+	turn.requests = counts.Total()
+	turn.took = counts.Took
 	turn.clients = cpuTimeOf(os.Getpid()) - clients
 	if err == nil {
 		turn.servers = cpuTimeWhenIdle(t.sys.processes, min(length, 2*time.Second)) - servers
@@ -91,32 +91,6 @@ func (t *ycsbTarget) newSender(ctx context.Context, w ycsbWorkload) func(client 
 			return t.records.update(sessions[i], t.client, record)
 		}
 	}
-}
-
-// sendAtRate schedules requests at regular intervals, and gives each to the next free client. A latency starts at the
-// scheduled time, so it includes any wait for a free client. The requests that an overloaded system has not started
-// after twice the length are dropped, and count with the time that they have waited.
-func sendAtRate(clients int, rate float64, length time.Duration, send func(client int) error) (ycsbTurn, error) {
-	took := make(latencies, max(1, int(rate*length.Seconds())))
-	var next, sent atomic.Int64
-	var failed atomic.Bool
-	begin := time.Now()
-	err := runConcurrently(clients, func(client int) error {
-		for n := next.Add(1) - 1; n < int64(len(took)) && !failed.Load(); n = next.Add(1) - 1 {
-			due := begin.Add(time.Duration(float64(n) / rate * float64(time.Second)))
-			if time.Sleep(time.Until(due)); time.Since(begin) < 2*length {
-				if err := send(client); err != nil {
-					failed.Store(true)
-					return err
-				}
-				sent.Add(1)
-			}
-			took[n] = time.Since(due)
-		}
-		return nil
-	})
-	slices.Sort(took)
-	return ycsbTurn{requests: int(sent.Load()), took: time.Since(begin), latencies: took}, err
 }
 
 // cpuTimeWhenIdle waits until the processes are nearly idle, but not much longer than timeout, and returns their

@@ -6,8 +6,11 @@ import (
 	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strconv"
 	"sync/atomic"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // RecordClient is a store's own Go client, with the operations of YCSB. It is safe for concurrent use.
@@ -34,13 +37,15 @@ const (
 // records is the data of YCSB in one cluster. A value is determined by its record and a version, so every read can be
 // verified.
 type records struct {
+	padding    int // bytes of each value beyond recordSize
+	batch      int // records per transaction while loading
 	popularity zipfian
 	writes     []atomic.Uint32 // for each record, the writes that have begun; no version is higher
 	audited    map[int]uint32  // the most popular records, with their version after the last audit
 }
 
 func newRecords(count int) *records {
-	r := &records{popularity: newZipfian(), writes: make([]atomic.Uint32, count), audited: make(map[int]uint32)}
+	r := &records{batch: loadBatch, popularity: newZipfian(), writes: make([]atomic.Uint32, count), audited: make(map[int]uint32)}
 	for rank := range uint64(auditedRanks) {
 		r.audited[r.withRank(rank)] = 0
 	}
@@ -64,31 +69,35 @@ func recordValue(record int, version uint32) string {
 	return hex.EncodeToString(value[:recordSize/2])
 }
 
+func (r *records) value(record int, version uint32) string {
+	return recordValue(record, version) + load.Padding(record, version, r.padding)
+}
+
 // versionOf returns the version of a value, or an error if no client has written that value to the record.
 func (r *records) versionOf(record int, value string) (uint32, error) {
 	n, err := strconv.ParseUint(value[:min(8, len(value))], 16, 32)
-	if version := uint32(n); err == nil && version <= r.writes[record].Load() && value == recordValue(record, version) {
+	if version := uint32(n); err == nil && version <= r.writes[record].Load() && value == r.value(record, version) {
 		return version, nil
 	}
-	return 0, fmt.Errorf("%s has the value %q, which no client has written to it", recordKey(record), value)
+	return 0, fmt.Errorf("%s has the value %.100q, which no client has written to it", recordKey(record), value)
 }
 
 // load writes version 0 of all records.
 func (r *records) load(ctx context.Context, c RecordClient) error {
-	return runConcurrently(loadClients, func(client int) error {
-		for first := client * loadBatch; first < len(r.writes); first += loadClients * loadBatch {
-			batch := make(map[string]string, loadBatch)
-			for record := first; record < min(first+loadBatch, len(r.writes)); record++ {
-				batch[recordKey(record)] = recordValue(record, 0)
-			}
-			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-			err := c.Load(ctx, batch)
-			if cancel(); err != nil {
-				return fmt.Errorf("loading the records: %w", err)
-			}
+	batches := (len(r.writes) + r.batch - 1) / r.batch
+	_, err := load.WithProgress(os.Stderr, "loading batches", loadClients, batches, func(_, n int) error {
+		batch := make(map[string]string, r.batch)
+		for record := n * r.batch; record < min((n+1)*r.batch, len(r.writes)); record++ {
+			batch[recordKey(record)] = r.value(record, 0)
 		}
-		return nil
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		return c.Load(ctx, batch)
 	})
+	if err != nil {
+		return fmt.Errorf("loading the records: %w", err)
+	}
+	return nil
 }
 
 func (r *records) read(ctx context.Context, c RecordClient, record int) error {
@@ -100,7 +109,7 @@ func (r *records) read(ctx context.Context, c RecordClient, record int) error {
 }
 
 func (r *records) update(ctx context.Context, c RecordClient, record int) error {
-	return c.Write(ctx, recordKey(record), recordValue(record, r.writes[record].Add(1)))
+	return c.Write(ctx, recordKey(record), r.value(record, r.writes[record].Add(1)))
 }
 
 // increment adds 1 to the version of a record, with a read-modify-write.
@@ -108,7 +117,7 @@ func (r *records) increment(ctx context.Context, c RecordClient, record int) err
 	r.writes[record].Add(1)
 	return c.Modify(ctx, recordKey(record), func(old string) (string, error) {
 		version, err := r.versionOf(record, old)
-		return recordValue(record, version+1), err
+		return r.value(record, version+1), err
 	})
 }
 
@@ -126,7 +135,7 @@ func (r *records) audit(ctx context.Context, c RecordClient, increments bool) er
 		r.audited[record] = r.writes[record].Add(1)
 		if err := c.Modify(ctx, recordKey(record), func(old string) (_ string, err error) {
 			found, err = r.versionOf(record, old)
-			return recordValue(record, most+1), err
+			return r.value(record, most+1), err
 		}); err != nil {
 			return err
 		}

@@ -14,9 +14,9 @@ import (
 // loadIdleTimeout is how long a cluster gets for the compactions and snapshots that follow loading.
 const loadIdleTimeout = 30 * time.Second
 
-// newYCSBTarget loads count records into a system.
-func newYCSBTarget(sys *systemUnderTest, c RecordClient, count int) (*ycsbTarget, error) {
-	t := &ycsbTarget{sys: sys, records: newRecords(count), client: c}
+// newYCSBTarget loads the records into a system.
+func newYCSBTarget(sys *systemUnderTest, c RecordClient, data *records) (*ycsbTarget, error) {
+	t := &ycsbTarget{sys: sys, records: data, client: c}
 	err := t.records.load(sys.ctx, c)
 	if err == nil && sys.cluster != nil {
 		_, err = sys.cluster.waitForConvergence()
@@ -36,7 +36,7 @@ func startSequiturTarget(sys *systemUnderTest, shards, count int) (*ycsbTarget, 
 	if err != nil {
 		return nil, err
 	}
-	return newYCSBTarget(sys, c, count)
+	return newYCSBTarget(sys, c, newRecords(count))
 }
 
 // startSequiturTargets returns one cluster twice: with a client in the strong setting, and in the default setting.
@@ -58,7 +58,7 @@ func startEtcdTargets(sys *systemUnderTest, count int) ([]*ycsbTarget, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := newYCSBTarget(sys, c, count)
+	t, err := newYCSBTarget(sys, c, newRecords(count))
 	return []*ycsbTarget{t}, err
 }
 
@@ -67,7 +67,7 @@ func startNATSTargets(sys *systemUnderTest, count int) ([]*ycsbTarget, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := newYCSBTarget(sys, c, count)
+	t, err := newYCSBTarget(sys, c, newRecords(count))
 	return []*ycsbTarget{t}, err
 }
 

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -102,7 +103,7 @@ func TestYCSBVerifiesResults(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			target, err := newYCSBTarget(&systemUnderTest{options: tiny(t)}, &faultyStore{values: map[string]string{}, defect: test.defect}, 3)
+			target, err := newYCSBTarget(&systemUnderTest{options: tiny(t)}, &faultyStore{values: map[string]string{}, defect: test.defect}, newRecords(3))
 			for i := 0; i < len(workloads) && err == nil; i++ {
 				_, err = target.runTurn(workloads[i], 0, time.Millisecond)
 			}
@@ -123,11 +124,12 @@ func TestLatencyStartsWhenDue(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			stall := test.stall
-			turn, err := sendAtRate(1, 1000, time.Second, func(int) error {
+			counts, took, err := load.AtRate(1, 1000, time.Second, func(int) error {
 				time.Sleep(stall)
 				stall = 0
 				return nil
 			})
+			turn := ycsbTurn{requests: counts.Total(), took: counts.Took, latencies: took}
 			if got := turn.latencies.quantile(0.5).Round(time.Millisecond); err != nil || got != test.median || turn.requests != test.requests {
 				t.Errorf("%s: %d requests with the median %v and the error %v, want %d with %v", name, turn.requests, got, err, test.requests, test.median)
 			}

@@ -1,4 +1,4 @@
-package api
+package load
 
 import (
 	"errors"
@@ -6,44 +6,47 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 )
 
-// WriteTracker is a client session that checks that no acknowledged write is lost. It is the only writer of its keys,
+// Tracker is a client session that checks that no acknowledged write is lost. It is the only writer of its keys,
 // so it knows which values they may have. An unacknowledged write may take effect at any time, even after later ones.
-// Create one with NewWriteTracker.
-type WriteTracker struct {
-	session int
-	padding int
-	token   string
-	keys    [keysPerTracker]trackedKey
+// Create one with NewTracker.
+type Tracker struct {
+	session      int
+	padding      int
+	token        string
+	acknowledged int
+	keys         [keysPerTracker]trackedKey
 }
 
-// trackedKey is what a WriteTracker knows about one key. Values count up from 1; 0 means that there is no value.
+// trackedKey is what a Tracker knows about one key. Values count up from 1; 0 means that there is no value.
 type trackedKey struct {
 	sent    int          // the last value that was sent
 	known   int          // the last value that was acknowledged, or read
 	unknown map[int]bool // unacknowledged values that have not been read yet
 }
 
-// keysPerTracker is the number of keys that each WriteTracker writes.
+// keysPerTracker is the number of keys that each Tracker writes.
 const keysPerTracker = 8
 
-// NewWriteTracker returns a tracker for the session with the given number, which must be unique within the cluster.
+// NewTracker returns a tracker for the session with the given number, which must be unique within the cluster.
 // Values are padded with padding extra bytes.
-func NewWriteTracker(session, padding int) *WriteTracker {
-	l := &WriteTracker{session: session, padding: padding}
+func NewTracker(session, padding int) *Tracker {
+	l := &Tracker{session: session, padding: padding}
 	for i := range l.keys {
 		l.keys[i].unknown = map[int]bool{}
 	}
 	return l
 }
 
-func (w *WriteTracker) keyPath(key int) string {
+func (w *Tracker) keyPath(key int) string {
 	return fmt.Sprintf("/key-value-store/ledger-%d-%d", w.session, key)
 }
 
 // writeNextValue sends the next value of a key to a node. The node may be down, or the response may be lost.
-func (w *WriteTracker) writeNextValue(c Client, url string, key int) (acknowledged bool) {
+func (w *Tracker) writeNextValue(c api.Client, url string, key int) (acknowledged bool) {
 	e := &w.keys[key]
 	e.sent++
 	body := fmt.Sprintf(`{"value":"%d%*s","causal-metadata":"%s"}`, e.sent, w.padding, "", w.token)
@@ -58,7 +61,7 @@ func (w *WriteTracker) writeNextValue(c Client, url string, key int) (acknowledg
 
 // checkRead checks the response to a GET of key. It returns an error unless the value is the last one that was
 // acknowledged or read, or that of a write whose outcome is unknown.
-func (w *WriteTracker) checkRead(resp Response, key int) error {
+func (w *Tracker) checkRead(resp api.Response, key int) error {
 	e := &w.keys[key]
 	text, _ := resp.Members["value"].(string)
 	value, err := strconv.Atoi(strings.TrimRight(text, " "))
@@ -73,38 +76,39 @@ func (w *WriteTracker) checkRead(resp Response, key int) error {
 	return nil
 }
 
-// RunRandomRequests writes and reads at random nodes until stop is closed. It returns an error if a response
-// contradicts an earlier one. Nodes may be down.
-func (w *WriteTracker) RunRandomRequests(c Client, urls []string, stop <-chan struct{}) (acknowledged int, err error) {
+// Start writes and reads at random nodes until the group stops, or a response contradicts an earlier one. Nodes may be
+// down. The other methods may be called once the group has stopped.
+func (w *Tracker) Start(g *Group, c api.Client, urls []string) {
 	random := rand.New(rand.NewPCG(uint64(w.session), 2))
-	for {
-		select {
-		case <-stop:
-			return acknowledged, nil
-		default:
-		}
-		url, key := urls[random.IntN(len(urls))], random.IntN(keysPerTracker)
+	g.Repeat(0, func(int) error {
+		url := urls[random.IntN(len(urls))]
+		key := random.IntN(keysPerTracker)
 		if random.IntN(2) == 0 {
 			if w.writeNextValue(c, url, key) {
-				acknowledged++
+				w.acknowledged++
 			}
-			continue
+			return nil
 		}
-		a, err := c.Send(url, "GET", w.keyPath(key), "", TokenHeader, w.token)
-		if err != nil || a.Status == 503 {
-			continue
+		a, err := c.Send(url, "GET", w.keyPath(key), "", api.TokenHeader, w.token)
+		isServed := err == nil && a.Status != 503
+		if !isServed {
+			return nil
 		}
 		if err := w.checkRead(a, key); err != nil {
-			return acknowledged, fmt.Errorf("%s: %w", url, err)
+			return fmt.Errorf("%s: %w", url, err)
 		}
-	}
+		return nil
+	})
 }
 
+// Acknowledged returns the number of acknowledged writes.
+func (w *Tracker) Acknowledged() int { return w.acknowledged }
+
 // VerifyAllKeys reads every key at every node with the session's token. Every read must succeed.
-func (w *WriteTracker) VerifyAllKeys(c Client, urls []string) (err error) {
+func (w *Tracker) VerifyAllKeys(c api.Client, urls []string) (err error) {
 	for _, url := range urls {
 		for key := range keysPerTracker {
-			a, failed := c.Send(url, "GET", w.keyPath(key), "", TokenHeader, w.token)
+			a, failed := c.Send(url, "GET", w.keyPath(key), "", api.TokenHeader, w.token)
 			if failed == nil {
 				failed = w.checkRead(a, key)
 			}
