@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/checker/linear"
 )
 
-// TestPublicHistories has a subtest for each collection, which logs its row of docs/checker/histories.md.
+// TestPublicHistories has a subtest for each collection, which logs its row of docs/tool-results.md.
 func TestPublicHistories(t *testing.T) {
 	directory := os.Getenv("SEQUITUR_HISTORIES")
 	if directory == "" {

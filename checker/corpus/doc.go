@@ -1,6 +1,6 @@
 // Package corpus tests the checker against public histories and the verdicts that were published with them. It
 // contains only tests, and none of the histories: "make test-with WHAT=histories" clones them and passes their
-// directory in SEQUITUR_HISTORIES. docs/checker/histories.md has the results.
+// directory in SEQUITUR_HISTORIES. docs/tool-results.md has the results.
 //
 // # Reading order
 //

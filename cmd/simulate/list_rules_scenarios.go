@@ -56,7 +56,7 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 				})
 			})
 			if at := slices.IndexFunc(wanted, invariants.IsRemovedRule); at >= 0 {
-				return fmt.Errorf("the rule %s has been removed; docs/simulator/oracle.md describes the checks that replace it", wanted[at])
+				return fmt.Errorf("the rule %s has been removed; docs/internals/oracle.md describes the checks that replace it", wanted[at])
 			}
 			if len(found) == 0 {
 				return fmt.Errorf("no rule matches %q", strings.Join(wanted, " "))

@@ -13,13 +13,13 @@ import (
 
 // TestExemptionsAreDocumented checks that the manual lists every exemption.
 func TestExemptionsAreDocumented(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/simulator/oracle.md")
+	manual, err := os.ReadFile("../../docs/internals/oracle.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, e := range Exemptions() {
 		if !strings.Contains(string(manual), "`"+e.Name+"`") {
-			t.Errorf("docs/simulator/oracle.md does not list the exemption %s", e.Name)
+			t.Errorf("docs/internals/oracle.md does not list the exemption %s", e.Name)
 		}
 	}
 }

@@ -283,7 +283,7 @@ func (r *Request) validate() error {
 			return fmt.Errorf("key %s is changed twice", c.Key)
 		}
 		if keys = append(keys, c.Key); !isValid(c) {
-			return fmt.Errorf("invalid change %q; docs/simulator/oracle.md lists the changes for each kind of key", FormatChanges([]oracle.Change{*c}))
+			return fmt.Errorf("invalid change %q; docs/internals/oracle.md lists the changes for each kind of key", FormatChanges([]oracle.Change{*c}))
 		}
 	}
 	unknown := slices.IndexFunc(keys, func(key string) bool { return !slices.Contains(Keys(), key) })
