@@ -12,8 +12,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// placement holds the current cluster configuration, and this node's role in it. Only adoptConfiguration and
-// handleOwnDeletion change it.
+// placement holds the current cluster configuration, and this node's role in it. Only its own methods assign its
+// fields, but every component that embeds it can call them.
 type placement struct {
 	*nodeEnv
 	configuration *view.Configuration // nil until this node belongs to a cluster
