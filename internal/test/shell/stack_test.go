@@ -69,24 +69,23 @@ func TestStack(t *testing.T) {
 }
 
 // TestStackClients runs seeds in which a client has to leave a node behind a balancer, learn from canceled calls, and
-// release its idempotency records.
+// release its idempotency records. Any change of the programs changes which seeds do so, so it searches for them.
 func TestStackClients(t *testing.T) {
 	programs := stackPrograms(t)
 	for _, test := range []struct {
 		scenario string
-		seeds    []uint64
 		count    string
 	}{
-		{"stack-balancer", []uint64{2, 6}, stack.CountRebalanced},
-		{"stack-cancel", []uint64{1, 3}, stack.CountLearned},
-		{"stack-jobs", []uint64{1}, stack.CountReleased},
+		{"stack-balancer", stack.CountRebalanced},
+		{"stack-cancel", stack.CountLearned},
+		{"stack-jobs", stack.CountReleased},
 	} {
 		system, err := stack.Find(programs, test.scenario)
 		if err != nil {
 			t.Fatal(err)
 		}
 		var tally lab.Tally
-		for _, seed := range test.seeds {
+		for seed := uint64(1); seed <= 24 && (seed <= 2 || tally.At(test.count, 0) == 0); seed++ {
 			result := system.Runner().Run(seed)
 			if result.Failure != nil {
 				t.Errorf("go run ./internal/tools/stack run --scenario %s --seed %d: %s", test.scenario, seed, result.Failure.Explanation)
