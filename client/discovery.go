@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -12,6 +14,8 @@ import (
 )
 
 const (
+	maxStatusBytes = 16 << 20 // bounds the response of something that is not a node
+
 	nodesPath  = "/sequitur/nodes"
 	statusPath = "/sequitur/status"
 )
@@ -142,18 +146,23 @@ func (s *Store) confirmCluster(ctx context.Context, n *node) error {
 }
 
 // fetchStatus fetches the status of n from path. It returns nil, nil if n responds without a status, and an error if n
-// belongs to another cluster.
+// is unreachable or belongs to another cluster.
 func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clusterStatus, err error) {
 	response, err := s.sendHTTP(ctx, n, http.MethodGet, path, nil, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
+	if isGatewayError(response) {
+		return nil, fmt.Errorf("a proxy cannot reach it (HTTP status %d)", response.StatusCode)
+	}
 	st = new(clusterStatus)
 	if response.StatusCode == http.StatusOK {
-		if err := json.NewDecoder(response.Body).Decode(st); err != nil && ctx.Err() != nil {
+		body, err := io.ReadAll(io.LimitReader(response.Body, maxStatusBytes))
+		if err != nil {
 			return nil, err
-		} else if err != nil {
+		}
+		if json.Unmarshal(body, st) != nil {
 			st = new(clusterStatus)
 		}
 	}

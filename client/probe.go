@@ -95,7 +95,7 @@ func (s *Store) probe(parent context.Context, n *node) policy.ProbeResult {
 		return 0
 	case errors.Is(err, errOtherCluster):
 		return policy.Foreign
-	case err != nil, response.StatusCode == http.StatusBadGateway, response.StatusCode == http.StatusGatewayTimeout:
+	case err != nil, isGatewayError(response):
 		return policy.Missed
 	case bytes.Contains(body, []byte(`"warning"`)):
 		return policy.Isolated
@@ -120,4 +120,9 @@ func (s *Store) fetchProbe(ctx context.Context, n *node, path string) (*http.Res
 func isReadiness(response *http.Response) bool {
 	isJSON := strings.HasPrefix(response.Header.Get("Content-Type"), "application/json")
 	return isJSON && (response.StatusCode == http.StatusOK || response.StatusCode == http.StatusServiceUnavailable)
+}
+
+// isGatewayError reports whether response is from a proxy that got no response from the node.
+func isGatewayError(response *http.Response) bool {
+	return response.StatusCode == http.StatusBadGateway || response.StatusCode == http.StatusGatewayTimeout
 }

@@ -28,6 +28,7 @@ from ._upload import UploadTimer
 
 NODES_PATH = "/sequitur/nodes"
 READY_PATH = "/readyz"
+GATEWAY_ERRORS = (502, 504)  # from a proxy that got no response from the node
 CONFIG_RETRY_INTERVAL = 1.0  # seconds between discoveries while the configured nodes are unusable
 DISCOVERY_TIMEOUT = 2.0  # for the status request to one node
 DISCOVERY_STALE = 5.0  # a node that was unreachable this long ago may be back
@@ -180,6 +181,8 @@ class Nodes:
         """Fetch a node's cluster status. A rejection, or a response from something else, has no status fields."""
         with self.send(node, "GET", NODES_PATH, {}, None, timeout, wait_check) as response:
             text = response.read()
+        if response.status in GATEWAY_ERRORS:
+            raise NotSent(f"a proxy cannot reach it (HTTP status {response.status})")
         status: dict[str, Any] = {}
         with suppress(ValueError):
             if isinstance(fields := json.loads(text), dict):
@@ -195,7 +198,7 @@ class Nodes:
             self._regions.record(status)
         if report.address:
             node.indirect = node.base.partition("://")[2] != report.address
-        if "address" in status or node.window is None:
+        if "address" in status or node.window is None and response.status < 500:
             node.old_release = "cluster" in status and not status.get("repeat-window-seconds")
             node.window = status.get("repeat-window-seconds", 0)
         return status
@@ -244,7 +247,7 @@ class Nodes:
                     text = response.read()
         except NETWORK_ERRORS as error:
             return "foreign" if error.args == (OTHER_CLUSTER,) else "missed"
-        if response.status in (502, 504):  # from a proxy
+        if response.status in GATEWAY_ERRORS:
             return "missed"
         if b'"warning"' in text:
             return "isolated"

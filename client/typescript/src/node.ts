@@ -82,7 +82,7 @@ export class Node extends Endpoint {
   recordStatus(code: number, status?: Status): void {
     if (code >= 500) this.markDown(); // a node always has a status, so a proxy has failed to reach it
     if (status?.address) this.indirect = !this.base.endsWith("://" + status.address);
-    if (!status?.address && this.window !== undefined) return;
+    if (!status?.address && (this.window !== undefined || code >= 500)) return;
     this.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
     this.oldRelease = Boolean(status?.cluster) && !this.window;
     if (Array.isArray(status?.nodes)) this.status = status;

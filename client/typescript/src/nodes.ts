@@ -14,6 +14,7 @@ import { UploadTimer } from "./upload.js";
 const NODES_PATH = "/sequitur/nodes";
 const READY_PATH = "/readyz";
 const CONFIG_RETRY_INTERVAL = 1000; // ms between discoveries while the configured nodes are unusable
+const GATEWAY_ERRORS = [502, 504]; // from a proxy that got no response from the node
 const DISCOVERY_TIMEOUT = 2000; // for the status request to one node
 const DISCOVERY_STALE = 5000; // a node that was unreachable this long ago may be back
 const REDISCOVERY_WAIT = 250; // how long a fallback waits for the discovery that finds out
@@ -132,6 +133,9 @@ export class Nodes {
   /** Fetches a node's cluster status. A rejection, or a response from something else, has no status fields. */
   async #fetchStatus(node: Node, scope: Scope): Promise<Status | undefined> {
     const [response, text] = await this.#fetchPath(node, NODES_PATH, scope).finally(() => scope.end());
+    if (GATEWAY_ERRORS.includes(response.status)) {
+      throw new Error(`a proxy cannot reach it (HTTP status ${response.status})`);
+    }
     let status: Status | undefined;
     try {
       status = JSON.parse(text);
@@ -180,7 +184,7 @@ export class Nodes {
       let result = await this.#fetchPath(node, READY_PATH, scope);
       if (!isReadiness(result[0])) result = await this.#fetchPath(node, "/healthz", scope); // a proxy may pass only it
       const [{ status: code }, text] = result;
-      if (code === 502 || code === 504) return "missed"; // from a proxy
+      if (GATEWAY_ERRORS.includes(code)) return "missed";
       if (text.includes('"warning"')) return "isolated";
       return code === 200 ? "ready" : "unready";
     } catch (error) {

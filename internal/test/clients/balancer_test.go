@@ -122,3 +122,28 @@ func testProxyWithoutReadiness(t *testing.T, d *driver) {
 		}
 	}
 }
+
+// testProxyWithoutNode starts a client while its proxy cannot reach the node, or loses it during a response. That does
+// not show that the node ignores idempotency keys, so the first write must have one.
+func testProxyWithoutNode(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
+	for name, fail := range map[string]http.HandlerFunc{
+		"502":       func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) },
+		"504":       func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusGatewayTimeout) },
+		"truncated": cutOff(node, 0.5),
+	} {
+		var statusRequests atomic.Int64
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/sequitur/nodes" && statusRequests.Add(1) <= 3 {
+				fail(w, r)
+				return
+			}
+			if r.Method == http.MethodPut && r.Header.Get(idHeader) == "" {
+				t.Errorf("%s: the write has no idempotency key", name)
+			}
+			proxyTo(node, w, r)
+		}))
+		t.Cleanup(server.Close)
+		d.openPinned(name, 30, server.URL).do("put", "k", 1).succeeds()
+	}
+}

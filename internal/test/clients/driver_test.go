@@ -57,7 +57,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"shared stream": testSharedStream, "release on close": testReleaseOnClose, "end of stream": testEndOfStream, "late attempt": testLateAttempt,
 	"lost fallback": testLostFallback, "lost acquire": testLostAcquire, "leader": testLeader, "bad leader": testBadLeader,
 	"revisions": testRevisions, "previous value": testPreviousValue, "bytes": testBytes, "directory": testDirectory,
-	"no weaker write": testNoWeakerWrite,
+	"no weaker write": testNoWeakerWrite, "proxy without node": testProxyWithoutNode,
 }
 
 // scriptCases are the tests that apply only to Python and TypeScript.
