@@ -28,10 +28,28 @@ func numberedItems(t *testing.T, file, heading string) (items []string) {
 	return items
 }
 
+var consistencyTable = regexp.MustCompile(`(?m)^\| setting \| writes \|.*\n(?:\|.*\n)+`)
+
+// TestConsistencyTablesAgree checks that all copies of the table of consistency settings are identical.
+func TestConsistencyTablesAgree(t *testing.T) {
+	const page = "docs/store/guarantees.md"
+	want := consistencyTable.FindString(prose(t, "../../../"+page))
+	if want == "" {
+		t.Fatalf("%s has no table of consistency settings", page)
+	}
+	copies := []string{"README.md", "docs/store/clients.md", "client/python/README.md", "client/typescript/README.md"}
+	for _, file := range copies {
+		got := consistencyTable.FindString(prose(t, "../../../"+file))
+		if got != want {
+			t.Errorf("%s has the table\n%s\nwant, as in %s:\n%s", file, got, page, want)
+		}
+	}
+}
+
 // TestGuaranteesAgree checks that every page that states the guarantees uses the same words.
 func TestGuaranteesAgree(t *testing.T) {
 	const page = "docs/store/guarantees.md"
-	want := numberedItems(t, page, "# Guarantees")
+	want := numberedItems(t, page, "## The guarantees")
 	for file, heading := range map[string]string{"README.md": "## Guarantees", "SPEC.md": "## 2. Guarantees"} {
 		if got := numberedItems(t, file, heading); !slices.Equal(got, want) {
 			t.Errorf("%s states the guarantees\n%s\nwant, as in %s:\n%s", file, strings.Join(got, "\n"), page, strings.Join(want, "\n"))
