@@ -187,27 +187,31 @@ func (fs *abortingFS) Create(name string, category vfs.DiskWriteCategory) (vfs.F
 // forever. Keys that are deleted later must still free their space.
 func TestReclaimBacklog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const minFree, keys = 8 << 20, 100
-		fs := &abortingFS{FS: &smallFS{FS: vfs.NewMem(), size: 24 << 20}}
+		const minFree, keys, valueSize = 8 << 20, 100, 160_000
+		// The values alone use up the space above minFree, however many log files Pebble keeps.
+		fs := &abortingFS{FS: &smallFS{FS: vfs.NewMem(), size: keys*valueSize + minFree}}
 		log, err := Open(dir, Options{FS: fs, MinFree: minFree})
 		must(t, err)
 		a, _, position := begin(t, log)
+		defer mustClose(t, a)
 		writeAll := func(value []byte) {
 			for i := range keys {
 				position++
 				a.Append(false, []core.Record{{Key: core.VersionRecordKey(fmt.Sprint(i * 37 % keys)), Value: value}}, position)
 				must(t, a.wait(position))
+				synctest.Wait() // each memtable becomes a sublevel of its own
 			}
 		}
 		freeAfter := func(seconds int) (free uint64) {
 			for range seconds {
 				time.Sleep(time.Second)
+				synctest.Wait() // the compaction is retried at the same instant, and Space is inexact while it runs
 				free, _, err = a.Space()
 				must(t, err)
 			}
 			return free
 		}
-		value := make([]byte, 160_000)
+		value := make([]byte, valueSize)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(value) // never fails
 		writeAll(value)
 		fs.allows.Store(true)
@@ -218,7 +222,6 @@ func TestReclaimBacklog(t *testing.T) {
 		if free := freeAfter(90); free < 2*minFree {
 			t.Errorf("after the deletions, %d bytes are free", free)
 		}
-		mustClose(t, a)
 	})
 }
 
@@ -228,6 +231,7 @@ func TestReclaimStopsFlushing(t *testing.T) {
 		log, err := Open(dir, Options{FS: &abortingFS{FS: vfs.NewMem()}, MaxMemory: 64 << 20})
 		must(t, err)
 		a, _, position := begin(t, log)
+		defer mustClose(t, a)
 		for a.store.sublevels() < maxSublevels-8 {
 			position++
 			a.Append(false, []core.Record{{Key: []byte("key"), Value: []byte("tombstone")}}, position)
@@ -237,6 +241,5 @@ func TestReclaimStopsFlushing(t *testing.T) {
 		if err := a.store.compactInRanges(t.Context()); !errors.Is(err, errNoRoomToFlush) {
 			t.Errorf("the pass returns %v, want %v", err, errNoRoomToFlush)
 		}
-		mustClose(t, a)
 	})
 }
