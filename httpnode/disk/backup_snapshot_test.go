@@ -21,7 +21,7 @@ import (
 // TestSnapshot takes snapshots during writes. Each must match the state at its position, and that position must be
 // durable.
 func TestSnapshot(t *testing.T) {
-	fs := vfs.NewCrashableMem()
+	fs := &crashFS{MemFS: vfs.NewCrashableMem()}
 	log, _, _ := open(t, fs)
 	var mu sync.Mutex
 	states := []map[string]string{{}} // by position

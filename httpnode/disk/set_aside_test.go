@@ -150,7 +150,8 @@ func withTable(t *testing.T) *vfs.MemFS {
 // TestCrashWhileSettingAside crashes before each modification, from the start of an incarnation until its predecessor
 // is removed. The keys must always be in the store or in a readable copy.
 func TestCrashWhileSettingAside(t *testing.T) {
-	fs, random := withTable(t), rand.New(rand.NewPCG(1, 2))
+	fs := &crashFS{MemFS: withTable(t)}
+	random := rand.New(rand.NewPCG(1, 2))
 	var mu sync.Mutex
 	var crashes []*vfs.MemFS
 	var recording atomic.Bool

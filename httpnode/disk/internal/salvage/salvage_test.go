@@ -39,6 +39,7 @@ func testOptions() *pebble.Options {
 	return &pebble.Options{
 		FormatMajorVersion:          pebble.FormatWALSyncChunks,
 		DisableAutomaticCompactions: true,
+		DisableTableStats:           true, // their collector can delay the removal of a table
 		Logger:                      quietLogger{pebble.DefaultLogger},
 	}
 }
