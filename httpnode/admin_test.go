@@ -1,6 +1,7 @@
 package httpnode
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -9,12 +10,14 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
 )
 
 // viewMachine returns a machine that responds to membership queries for a five-node cluster in which e:1 is down.
@@ -264,40 +267,50 @@ func TestChangeGivenUp(t *testing.T) {
 
 // TestLongChange checks that a membership change may outlast the server's timeouts.
 func TestLongChange(t *testing.T) {
-	asked := make(chan core.RequestID, 1)
-	var id core.RequestID
-	m := &fakeMachine{onStep: func(input core.Input, out *core.Output) {
-		switch input.Kind {
-		case core.InputRequest:
-			id = input.Request.ID
-			asked <- id
-		case core.InputMessage:
-			out.Replies = append(out.Replies, core.Response{ID: id, Status: wire.StatusAnswered})
+	synctest.Test(t, func(t *testing.T) {
+		asked := make(chan core.RequestID, 1)
+		var id core.RequestID
+		m := &fakeMachine{onStep: func(input core.Input, out *core.Output) {
+			switch input.Kind {
+			case core.InputRequest:
+				id = input.Request.ID
+				asked <- id
+			case core.InputMessage:
+				out.Replies = append(out.Replies, core.Response{ID: id, Status: wire.StatusAnswered})
+			}
+		}}
+		n := fakeNode(t, m, Config{})
+		server := n.newServer()
+		server.ReadTimeout, server.WriteTimeout = 50*time.Millisecond, 50*time.Millisecond
+		network := faultnet.InMemory(t)
+		listener, err := network.Listen(network.NewAddress())
+		if err != nil {
+			t.Fatal(err)
 		}
-	}}
-	n := fakeNode(t, m, Config{})
-	server := n.newServer()
-	server.ReadTimeout, server.WriteTimeout = 50*time.Millisecond, 50*time.Millisecond
-	listener := listen(t)
-	c := connect(t, listener.Addr().String())
-	const body = `{"shard-count":3}`
-	c.send(fmt.Sprintf("PUT /key-value-store-shard/reshard HTTP/1.1\r\nHost: n\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
-	// Start serving only now, so that the read timeout cannot expire before the request is sent.
-	ended := make(chan error, 1)
-	go func() { ended <- server.Serve(listener) }()
-	<-asked
-	time.Sleep(4 * server.WriteTimeout)
-	_ = n.engine.receiveMessages([]*wire.Message{heartbeat(1)})
-	if line, err := c.reader.ReadString('\n'); err != nil || !strings.HasPrefix(line, "HTTP/1.1 200 ") {
-		t.Errorf("%q %v", line, err)
-	}
-	server.cancelRequests()
-	if err := server.Close(); err != nil {
-		t.Error(err)
-	}
-	if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
-		t.Error(err)
-	}
+		ended := make(chan error, 1)
+		go func() { ended <- server.Serve(listener) }()
+		conn, err := network.DialContext(t.Context(), "tcp", listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		c := &client{conn, bufio.NewReader(conn)}
+		const body = `{"shard-count":3}`
+		c.send(fmt.Sprintf("PUT /key-value-store-shard/reshard HTTP/1.1\r\nHost: n\r\nContent-Length: %d\r\n\r\n%s", len(body), body))
+		<-asked
+		time.Sleep(4 * server.WriteTimeout)
+		_ = n.engine.receiveMessages([]*wire.Message{heartbeat(1)})
+		if line, err := c.reader.ReadString('\n'); err != nil || !strings.HasPrefix(line, "HTTP/1.1 200 ") {
+			t.Errorf("%q %v", line, err)
+		}
+		server.cancelRequests()
+		if err := server.Close(); err != nil {
+			t.Error(err)
+		}
+		if err := <-ended; !errors.Is(err, http.ErrServerClosed) {
+			t.Error(err)
+		}
+	})
 }
 
 // TestNotServing checks the responses during bootstrap. Invalid input is still reported first.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -17,6 +18,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
@@ -85,36 +87,45 @@ func epochsOf(received chan<- uint64) *fakeMachine {
 
 // TestCloseDelivers closes a node while one message is in flight and another is queued.
 func TestCloseDelivers(t *testing.T) {
-	entered, leave := make(chan struct{}, 2), make(chan struct{})
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, err := io.Copy(io.Discard, r.Body) // the first request ends when the queue is idle
-		if entered <- struct{}{}; err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		entered, leave := make(chan struct{}, 2), make(chan struct{})
+		handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, err := io.Copy(io.Discard, r.Body) // the first request ends when the queue is idle
+			if entered <- struct{}{}; err != nil {
+				t.Error(err)
+			}
+			<-leave
+			w.WriteHeader(http.StatusNoContent)
+		})
+		network := faultnet.InMemory(t)
+		listener, err := network.Listen(network.NewAddress())
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler}}
+		server.Start()
+		defer server.Close()
+		n, err := New(Config{Machine: core.Config{Address: testAddress}, Dialer: network})
+		if err != nil {
+			t.Fatal(err)
+		}
+		sendTo(n.transport, server.Listener.Addr().String(), heartbeat(1))
+		<-entered
+		sendTo(n.transport, server.Listener.Addr().String(), heartbeat(2))
+		closed := make(chan error, 1)
+		go func() { closed <- n.Close() }()
+		poll.Until(t, "the machine to stop", func() bool { return n.engine.err() != nil })
+		time.Sleep(flushTime / 10) // the transport is closed next
+		close(leave)
+		if err := <-closed; err != nil {
 			t.Error(err)
 		}
-		<-leave
-		w.WriteHeader(http.StatusNoContent)
-	}))
-	defer server.Close()
-	n, err := New(Config{Machine: core.Config{Address: testAddress}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	sendTo(n.transport, server.Listener.Addr().String(), heartbeat(1))
-	<-entered
-	sendTo(n.transport, server.Listener.Addr().String(), heartbeat(2))
-	closed := make(chan error, 1)
-	go func() { closed <- n.Close() }()
-	poll.Until(t, "the machine to stop", func() bool { return n.engine.err() != nil })
-	time.Sleep(flushTime / 10) // the transport is closed next
-	close(leave)
-	if err := <-closed; err != nil {
-		t.Error(err)
-	}
-	select {
-	case <-entered:
-	default:
-		t.Error("what had been sent was not delivered")
-	}
+		select {
+		case <-entered:
+		default:
+			t.Error("what had been sent was not delivered")
+		}
+	})
 }
 
 func TestPeerGarbage(t *testing.T) {

@@ -10,16 +10,17 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/auth"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
@@ -42,6 +43,14 @@ func testLink(t *testing.T, address string) *peerLink {
 // startServer starts an HTTP server and returns its address.
 func startServer(t *testing.T, handler http.HandlerFunc) (address string) {
 	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return server.Listener.Addr().String()
+}
+
+// startServerOn is like startServer, for a test in a bubble of testing/synctest.
+func startServerOn(t *testing.T, network *faultnet.Network, handler http.HandlerFunc) (address string) {
+	server := &httptest.Server{Listener: newPort(t, network), Config: &http.Server{Handler: handler}}
+	server.Start()
 	t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
 }
@@ -108,30 +117,34 @@ func TestLinkStreams(t *testing.T) {
 
 // TestLinkSilent tests a peer that reads everything and never responds.
 func TestLinkSilent(t *testing.T) {
-	leave := make(chan struct{})
-	l := testLink(t, startServer(t, func(_ http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body) // the error is irrelevant
-		<-leave
-	}))
-	defer close(leave)
-	const timeout = 200 * time.Millisecond
-	for range maxPendingRequests {
-		if err := l.send([]byte("body"), 1, timeout); err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		leave := make(chan struct{})
+		network := faultnet.InMemory(t)
+		l := testLink(t, startServerOn(t, network, func(_ http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body) // the error is irrelevant
+			<-leave
+		}))
+		l.dialer = network
+		defer close(leave)
+		const timeout = 200 * time.Millisecond
+		for range maxPendingRequests {
+			if err := l.send([]byte("body"), 1, timeout); err != nil {
+				t.Fatal(err)
+			}
+			l.begun = l.begun.Add(-maxRequestAge)
 		}
-		l.begun = l.begun.Add(-maxRequestAge)
-	}
-	if err := l.send([]byte("body"), 1, timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
-		t.Errorf("%v", err)
-	}
-	wantCounts(t, l, trafficCount{}, trafficCount{maxPendingRequests, maxPendingRequests}) // the transport counts bodies that the link never sent
-	if err := l.send([]byte("body"), 1, timeout); err != nil {
-		t.Error(err)
-	}
-	if err := l.finishRequests(timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
-		t.Errorf("%v", err)
-	}
-	wantCounts(t, l, trafficCount{}, trafficCount{1, 1})
+		if err := l.send([]byte("body"), 1, timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
+			t.Errorf("%v", err)
+		}
+		wantCounts(t, l, trafficCount{}, trafficCount{maxPendingRequests, maxPendingRequests}) // the transport counts bodies that the link never sent
+		if err := l.send([]byte("body"), 1, timeout); err != nil {
+			t.Error(err)
+		}
+		if err := l.finishRequests(timeout); !errors.Is(err, errNoResponse) || l.conn != nil {
+			t.Errorf("%v", err)
+		}
+		wantCounts(t, l, trafficCount{}, trafficCount{1, 1})
+	})
 }
 
 // TestLinkDiscardsUnsent tests a peer that starts reading only after the link has given up. Data in flight must be
@@ -335,38 +348,33 @@ func TestTransportBacksOff(t *testing.T) {
 // TestTransportKeepsUntried checks that messages still queued when the peer rejects a request are sent on the next
 // connection.
 func TestTransportKeepsUntried(t *testing.T) {
-	received, refuse := make(chan uint64, 10), make(chan struct{})
-	n := fakeNode(t, epochsOf(received))
-	var requests atomic.Int64
-	to := startServer(t, func(w http.ResponseWriter, r *http.Request) {
-		if requests.Add(1) == 1 {
-			<-refuse
-			w.Header().Set("Connection", "close")
-			fail(w, http.StatusServiceUnavailable, "it starts")
-			return
+	synctest.Test(t, func(t *testing.T) {
+		received, refuse := make(chan uint64, 10), make(chan struct{})
+		n := fakeNode(t, epochsOf(received))
+		var requests atomic.Int64
+		network := faultnet.InMemory(t)
+		to := startServerOn(t, network, func(w http.ResponseWriter, r *http.Request) {
+			if requests.Add(1) == 1 {
+				<-refuse
+				w.Header().Set("Connection", "close")
+				fail(w, http.StatusServiceUnavailable, "it starts")
+				return
+			}
+			n.ServeHTTP(w, r)
+		})
+		tr, _ := transportOn(t, network)
+		tr.send(to, heartbeat(1))
+		synctest.Wait()            // the sender is idle, and its request is open
+		tr.Queue(to, heartbeat(2)) // no Flush: the rejection wakes the sender
+		close(refuse)
+		if got := <-received; got != 2 {
+			t.Errorf("received %d", got)
 		}
-		n.ServeHTTP(w, r)
+		tr.Close(longTimeout)
+		if got := tr.Stats()[0]; got.Sent != 1 || got.Dropped != 1 {
+			t.Errorf("figures %+v", got)
+		}
 	})
-	tr := newTransport(testAddress, slog.New(slog.DiscardHandler))
-	tr.send(to, heartbeat(1))
-	p := tr.peers[to]
-	lingers := func() bool {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		return p.waitingIdle
-	}
-	for !lingers() {
-		runtime.Gosched()
-	}
-	tr.Queue(to, heartbeat(2)) // no Flush: the rejection wakes the sender
-	close(refuse)
-	if got := <-received; got != 2 {
-		t.Errorf("received %d", got)
-	}
-	tr.Close(longTimeout)
-	if got := tr.Stats()[0]; got.Sent != 1 || got.Dropped != 1 {
-		t.Errorf("figures %+v", got)
-	}
 }
 
 // TestPeerStops cancels the contexts of all requests, as a node does on shutdown, and checks that an open request
