@@ -218,7 +218,10 @@ func TestAlertsAreComplete(t *testing.T) {
 		}
 	}
 	for anchor, text := range entries {
-		wantText(t, text, "**Symptom.**", "**Cause.**", "```sh")
+		wantText(t, text, "**Symptom.**", "**Cause.**")
+		if len(runbookCommands(t, anchor)) == 0 {
+			t.Errorf("the entry %s has no commands", anchor)
+		}
 		if !slices.ContainsFunc(rules, func(r alertRule) bool { return r.entry() == anchor }) {
 			t.Errorf("no alert links to the entry %s", anchor)
 		}

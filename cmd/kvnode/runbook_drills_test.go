@@ -152,7 +152,7 @@ func drillSlowDisk(t *testing.T, d *drill) {
 		d.write(t, 0, "PUT", keysPath+"k", `{"value":1}`)
 	}
 	d.wantNoticed(t, "problem (slow-disk)", "SequiturSlowDisk")
-	d.run(t, exitOK, "sequitur_sync_duration_seconds_bucket")
+	d.run(t, exitFailed, "the disk of "+d.Addresses[0]+" is slow: its syncs")
 	delay.Store(0)
 }
 

@@ -47,11 +47,47 @@ func TestRunbook(t *testing.T) {
 	}
 }
 
+// runbookStep matches a block of commands, or the flags in an instruction to restart a node.
+var runbookStep = regexp.MustCompile("(?s)```sh\n(.*?)\n```|usual\\s+settings\\s+and\\s+`(--[^`]+)`")
+
+// runbookCommands returns the steps of an entry in order. A restart has the form "kvnode FLAGS".
 func runbookCommands(t *testing.T, anchor string) (commands []string) {
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)\n```").FindAllStringSubmatch(runbookEntries(t)[anchor], -1) {
-		commands = append(commands, strings.Split(block[1], "\n")...)
+	for _, step := range runbookStep.FindAllStringSubmatch(runbookEntries(t)[anchor], -1) {
+		if step[2] != "" {
+			commands = append(commands, "kvnode "+step[2])
+		} else {
+			commands = append(commands, strings.Split(step[1], "\n")...)
+		}
 	}
 	return commands
+}
+
+// TestRunbookCanBePasted checks that no command starts a separate cluster, or needs plain HTTP at a secured node.
+func TestRunbookCanBePasted(t *testing.T) {
+	for _, step := range runbookStep.FindAllStringSubmatch(readText(t, runbookFile), -1) {
+		for line := range strings.SplitSeq(step[1], "\n") {
+			if strings.HasPrefix(line, "kvnode --") && !strings.Contains(line, " --view ") {
+				t.Errorf("%q starts a cluster of one node", line)
+			}
+			isHealthCheck := strings.HasSuffix(line, "/healthz") || strings.HasSuffix(line, "/readyz")
+			if strings.Contains(line, "http://") && !isHealthCheck {
+				t.Errorf("%q fails in a secured cluster", line)
+			}
+		}
+	}
+}
+
+// TestRunbookIndex checks that the index links each kind of problem to an entry that names it.
+func TestRunbookIndex(t *testing.T) {
+	index, _, _ := strings.Cut(readText(t, runbookFile), "\n## ")
+	entries := runbookEntries(t)
+	for _, kind := range declaredProblemKinds(t) {
+		name := "`" + kind + "`"
+		link := regexp.MustCompile(name + `[^\]]*\]\(#([a-z-]+)\)`).FindStringSubmatch(index)
+		if link == nil || !strings.Contains(entries[link[1]], name) {
+			t.Errorf("the index does not link the problem %s to its entry", kind)
+		}
+	}
 }
 
 // drill is a test that runs the commands of one entry.

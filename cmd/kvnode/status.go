@@ -51,7 +51,8 @@ Columns:
   waiting          the number of requests that are waiting for their causal dependencies or for another node
   release          the node's release, or "earlier" for a release before 0.4.0
   note             roles and faults; the lag, which is how long the node has lacked a write that another replica has;
-                   and the progress and time left of a catch-up or restore`,
+                   and the progress and time left of a catch-up or restore. "leader" marks the leader of the cluster's
+                   voters, which decide changes of members and shards; a "shard leader" orders its shard's commands`,
 		Args: checkAtMostOneAddress,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			report, err := findClusterStatus(cmd.Context(), settingSource{cmd, env.getenv}, args, env.stderr)
