@@ -169,10 +169,9 @@ type Stats struct {
 	Voters   int             // number of Raft voters
 	VotersUp int             // number of Raft voters presumed up
 
-	LoadWaits   int // requests, pulls and other work that wait for cold values or pin them
-	PinnedKeys  int // keys whose values this work keeps resident
-	PinnedBytes int // size of these values, counted once for each piece of work
-	Unreadable  int // keys with an unreadable record; one that is overwritten counts until its next retry
+	LoadWaits  int // requests, pulls and other work that wait for cold values or pin them
+	PinnedKeys int // keys whose values this work keeps resident
+	Unreadable int // keys with an unreadable record; one that is overwritten counts until its next retry
 
 	Usage      store.Usage       // sizes of the keys, the resident values and the cold values
 	Records    store.RecordBytes // memory of the idempotency records
@@ -193,7 +192,6 @@ func (m *Machine) Stats() Stats {
 	loads := m.values.Stats()
 	f.LoadWaits = loads.Waits
 	f.PinnedKeys = loads.PinnedKeys
-	f.PinnedBytes = loads.PinnedBytes
 	f.Unreadable = loads.Damaged
 	if m.imports.inProgress {
 		f.Restored, f.ToRestore = m.imports.total-min(m.imports.total, m.imports.remainingCount()), m.imports.total

@@ -60,6 +60,9 @@ func (l *Loader) unqueueRead(j *job) {
 
 // startReads starts the queued reads of a lane, as far as they fit.
 func (l *Loader) startReads(n *lane) {
+	if len(n.unread) > 0 {
+		l.discountOverdueRead(n)
+	}
 	hasNext := func() bool { return len(n.unread) > 0 && l.fits(n.reading, n.unread[0].size+recordCost) }
 	for hasNext() {
 		r := read{lane: n}
@@ -77,6 +80,18 @@ func (l *Loader) startReads(n *lane) {
 		l.host.ReadValues(l.addRead(r), keys)
 	}
 }
+
+// discountOverdueRead stops counting the oldest read of a lane once it is overdue, so that one hung record does not block
+// the others. Later reads still count, which bounds the memory and the threads that a hung disk takes.
+func (l *Loader) discountOverdueRead(n *lane) {
+	i := slices.IndexFunc(l.reads, func(r read) bool { return r.lane == n })
+	if i >= 0 && l.isOverdue(&l.reads[i]) {
+		n.reading -= l.reads[i].cost
+		l.reads[i].cost = 0
+	}
+}
+
+func (l *Loader) isOverdue(r *read) bool { return l.host.Now()-r.since >= l.config.Patience }
 
 // ReceiveRead handles the result of a read: one value for each key, or nil if the disk has not delivered it.
 func (l *Loader) ReceiveRead(id uint64, values [][]byte) {
@@ -131,7 +146,7 @@ func (l *Loader) handleFailedRead(j *job) {
 
 // isDiskLate reports whether a read is overdue. New jobs then ask a sibling at once.
 func (l *Loader) isDiskLate() bool {
-	return len(l.reads) > 0 && l.host.Now()-l.reads[0].since >= l.config.Patience
+	return len(l.reads) > 0 && l.isOverdue(&l.reads[0])
 }
 
 // ReadProgress returns the id of the latest read, and the id up to which all reads have ended. Ids increase.

@@ -64,7 +64,7 @@ type lane struct {
 	queue   []*Wait // not yet admitted, by ticket
 	pinned  int     // bytes of the admitted waits
 	unread  []*job  // waiting for room among the reads
-	reading int     // cost of the reads in flight
+	reading int     // cost of the reads in flight; see discountOverdueRead
 }
 
 // Loader loads the cold values of one store.
@@ -150,18 +150,13 @@ func (l *Loader) NextWakeTime() time.Duration {
 
 // Stats describes the work of a Loader.
 type Stats struct {
-	Waits       int // not yet released
-	PinnedKeys  int
-	PinnedBytes int // a value counts once for each wait that pins it
-	Reads       int // in flight
-	Damaged     int // records that the disk has failed to deliver, and that are not known to be repaired or replaced
+	Waits      int // not yet released
+	PinnedKeys int
+	Reads      int // in flight
+	Damaged    int // records that the disk has failed to deliver, and that are not known to be repaired or replaced
 }
 
 // Stats returns the current figures.
 func (l *Loader) Stats() Stats {
-	s := Stats{Waits: l.waits, PinnedKeys: len(l.pins), Reads: len(l.reads), Damaged: len(l.damage.queue)}
-	for class := range l.lanes {
-		s.PinnedBytes += l.lanes[class].pinned
-	}
-	return s
+	return Stats{Waits: l.waits, PinnedKeys: len(l.pins), Reads: len(l.reads), Damaged: len(l.damage.queue)}
 }

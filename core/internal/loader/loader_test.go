@@ -161,7 +161,7 @@ func TestHungDisk(t *testing.T) {
 			r.sleep(patience)
 		}
 		r.sleep(0)
-		r.wantInFlight(1, 1)
+		r.wantInFlight(map[string]int{"a": 1, "b": 2}[key], 1)
 		r.reply(1, r.written[key])
 		r.want(w, "done")
 	}
@@ -171,6 +171,25 @@ func TestHungDisk(t *testing.T) {
 	r.want(w, "unreadable c")
 	if r.Stats().Damaged != 0 {
 		t.Error("a record counts as damaged, although no read has failed")
+	}
+	r.serveDisk()
+	r.wantIdle()
+}
+
+func TestReadsPassOneThatHangs(t *testing.T) {
+	r := newRig(t, 1)
+	r.Release(r.start(Point, "a").wait)
+	w := r.start(Point, "b")
+	r.wantInFlight(1, 0)
+	r.sleep(patience)
+	r.wantInFlight(2, 0)
+	r.takeRead(1)()
+	r.want(w, "done")
+
+	for _, key := range []string{"c", "d", "e"} { // a disk on which all reads hang gets no more of them
+		r.start(Point, key)
+		r.sleep(timeout)
+		r.wantInFlight(2, 0)
 	}
 	r.serveDisk()
 	r.wantIdle()

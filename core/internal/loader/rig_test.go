@@ -211,7 +211,7 @@ func (r *rig) wantIdle() {
 		r.t.Fatalf("the loader is not idle: %+v", r.Loader)
 	}
 	for _, n := range r.lanes {
-		if len(n.queue) > 0 || len(n.unread) > 0 || n.reading != 0 {
+		if len(n.queue) > 0 || len(n.unread) > 0 || n.reading != 0 || n.pinned != 0 {
 			r.t.Fatalf("a lane is not idle: %+v", n)
 		}
 	}
