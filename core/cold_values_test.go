@@ -141,6 +141,31 @@ func TestValueThatAllReplicasHaveLost(t *testing.T) {
 	c.wantNoLoadWaits()
 }
 
+// The replicas cannot reach each other, so only the forwarder can find the intact copy.
+func TestForwardedReadTriesAllReplicas(t *testing.T) {
+	for damaged := range 2 {
+		c := newCluster(t, 4, 2, withOneByteBudget)
+		c.advance(3 * time.Second)
+		c.putDocuments("a")
+		var owners, others []*node
+		for _, name := range c.names {
+			n := c.nodes[name]
+			if n.machine.Lookup("a") != nil {
+				owners = append(owners, n)
+			} else {
+				others = append(others, n)
+			}
+		}
+		c.cut[owners[0].name+"->"+owners[1].name] = true
+		c.cut[owners[1].name+"->"+owners[0].name] = true
+		c.advance(10 * time.Second)
+		owners[damaged].loseValue("a")
+		for _, n := range others {
+			c.wantDocumentWithin(0, n, "a")
+		}
+	}
+}
+
 func TestNodeWhoseReadsHang(t *testing.T) {
 	c, n := newClusterWithColdKeys(t, 3)
 	n.holdsLoads = true

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -97,6 +98,10 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case reply.Status == wire.StatusRefused && (rt.peers[from].stopping || c.tries < len(rt.configuration.Shard(c.shard).Serving)):
 		rt.waiting.dropForward(c, reply.Counter)
 		rt.retryReadAtNextOwner(c)
+	case coordinator.IsUnreadable(reply.Status, reply.Reason) && rt.hasUntriedOwner(c):
+		// Another owner may have a different version, or be cut off from this one. The attempt stays registered, so that
+		// pickOwner avoids its target.
+		rt.retryReadAtNextOwner(c)
 	default:
 		r := callResult{
 			status: reply.Status, value: reply.Value, context: reply.Context, merged: true, clock: reply.Clock,
@@ -111,6 +116,11 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		}
 		rt.contests.respondInTurn(c, r)
 	}
+}
+
+// hasUntriedOwner reports whether c is a plain read of one key that has had fewer attempts than its shard has owners.
+func (rt *callRouter) hasUntriedOwner(c *call) bool {
+	return c.op == wire.OpGet && !c.isQuorumRead() && c.tries < len(rt.serversOf(c))
 }
 
 // retryAfterMovedReply routes a forwarded request again after its target has replied that it does not serve the key in
