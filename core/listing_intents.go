@@ -29,10 +29,10 @@ func (l *keyLister) appendPending(
 			current, _ := l.store.Lookup(key)
 			if current != nil {
 				current.Context.MergeInto(met)
-				if q.Values {
+				if q.Values && !q.Shared { // a feed reads only the key and the dot of an intent
 					l.values.Need(current)
 				}
-				// A cold value is sent as an empty one, which merges alike. If the query shows values, the part is discarded.
+				// A cold value is sent as an empty one, which merges alike. If the value is needed, the part is discarded.
 				current.Cold = store.ColdValue{}
 			}
 			p := hidden.Pending{Intent: *v, Current: current}

@@ -379,6 +379,12 @@ func TestWatchOfColdKeyWithIntent(t *testing.T) {
 		Expired: first.Clock,
 		Wait:    true,
 	}
+	feed := wire.Listing{Since: &since, Values: true, Shared: true, Filter: wire.NewFilter("", nil)}
+	shared, _ := wire.ReadPart(c.awaitResponse(c.do("n1", c.listRequest(feed))).Value)
+	c.wantLoadsOf()
+	if len(shared.Pending) != 1 {
+		t.Errorf("a feed gets the intents %q, want one", shared.Pending)
+	}
 	r := c.awaitResponse(c.do("n1", c.listRequest(wire.Listing{Since: &since, Values: true})))
 	c.wantLoadsOf([]string{c.locked})
 	part, _ := wire.ReadPart(r.Value)

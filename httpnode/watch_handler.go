@@ -143,6 +143,8 @@ func (h *listHandler) streamEvents(w http.ResponseWriter, r *http.Request, q *wa
 		reason := "Not all shards can list their keys at the moment; try again later"
 		if err := watcher.Run(ctx, stream); errors.Is(err, watch.ErrNoMemory) {
 			reason = errorTextForClient(errBodyBusy)
+		} else if unreadable, ok := errors.AsType[*watch.UnreadableError](err); ok {
+			reason = unreadable.Reason
 		} else if lacking := h.quorums.shardsWithoutQuorum(q.Keys); len(lacking) > 0 {
 			reason += ". This node sees no quorum of shard " + lacking[0].String()
 		} else if q.Tokens != "" || q.LastEventID != "" {

@@ -98,6 +98,7 @@ func (w *Watcher) fetchAndSend(ctx context.Context, c *view.Configuration) fetch
 		}
 		return w.sendOrAbortIfStalled(w.reserved > 0, func() bool { return w.sendPartialEvent(w.takeEntries(p)) })
 	})
+	w.unreadable = f.unreadable
 	if outcome != fetchDone {
 		return outcome
 	}

@@ -42,6 +42,8 @@ type machineNode struct {
 
 	// onFeed, if not nil, handles the queries of feeds.
 	onFeed atomic.Pointer[func(core.Request, wire.Listing) core.Response]
+	// unreadable, if not nil, is a key whose value no query can read.
+	unreadable atomic.Pointer[string]
 
 	machine *core.Machine
 	output  core.Output
@@ -136,6 +138,10 @@ func (n *machineNode) Submit(ctx context.Context, request core.Request, timeout 
 	}
 	r := n.call(ctx, request, timeout)
 	n.received.Add(int64(len(r.Value)))
+	key := n.unreadable.Load()
+	if key != nil && q.Values && bytes.Contains(r.Value, []byte(*key)) {
+		return core.Response{Status: wire.StatusForming, Reason: fmt.Sprintf("Cannot read the value of key %q", *key)}
+	}
 	return r
 }
 

@@ -195,7 +195,8 @@ func (f *feed) fetchParts(ctx, patient context.Context, q *wire.Listing, changes
 		} else {
 			r = f.hub.node.Submit(ctx, request, shardTimeout)
 		}
-		if r.Status == wire.StatusUncovered {
+		// The feed starts over behind an unreadable value. Each watcher then catches up, and only those that need it fail.
+		if r.Status == wire.StatusUncovered || r.IsUnreadable() {
 			break
 		}
 		part, err := wire.ReadPart(r.Value)

@@ -21,8 +21,9 @@ type fetcher struct {
 	node  Node
 	query page.Query
 
-	began   time.Time
-	skipped bool // a shard did not respond
+	began      time.Time
+	skipped    bool   // a shard did not respond
+	unreadable string // the reason of a shard that could not read a value
 }
 
 // fetchResult describes how fetching writes for a watch ended. Greater values are more serious failures.
@@ -32,7 +33,7 @@ const (
 	fetchDone      fetchResult = iota
 	fetchSkipped               // one shard is not responding; continue with the others
 	fetchFailed                // a retry may succeed
-	fetchCompacted             // deletions were missed, because the owner has forgotten them
+	fetchCompacted             // changes were missed, such as deletions that the owner has forgotten
 )
 
 // compareEntriesByTime orders entries by timestamp. Each write then comes after its dependencies, unless a dependency
@@ -101,6 +102,9 @@ func (f *fetcher) addPart(ctx context.Context, p *page.Page, part *fetch.Part) f
 		return fetchFailed
 	case status == wire.StatusUncovered:
 		return fetchCompacted
+	case part.Response.IsUnreadable():
+		f.unreadable = part.Response.Reason
+		return fetchFailed
 	case status != wire.StatusAnswered:
 		if f.query.Since.Epoch == 0 {
 			return fetchFailed // the initial state must include every shard

@@ -96,6 +96,32 @@ func TestFeedsFetchOnlyWatchedKeys(t *testing.T) {
 	})
 }
 
+func TestOnlyWatchesOfUnreadableKeyFail(t *testing.T) {
+	withScene(t, func(s *scene) {
+		query := Query{Prefix: "lost/", Values: true}
+		open := s.watch(query, false)
+		other := s.watch(Query{Prefix: "w/", Values: true}, false)
+		s.node.unreadable.Store(new("lost/key"))
+		s.put("lost/key", "1")
+		time.Sleep(time.Second)
+		s.put("w/a", "1")
+		s.want(other, "a=1")
+
+		query.LastEventID = open.last().ID
+		resumed := s.watch(query, false)
+		fresh := s.watch(Query{Keys: []string{"lost/key"}, Values: true}, false)
+		time.Sleep(2 * shardTimeout)
+		for name, c := range map[string]*testClient{"open": open, "resumed": resumed, "fresh": fresh} {
+			if !c.ended.Load() || !strings.Contains(c.err.Error(), `"lost/key"`) {
+				t.Errorf("the %s watch has not ended with an error that names the key", name)
+			}
+		}
+		s.want(s.watch(Query{Prefix: "lost/", LastEventID: query.LastEventID}, false), "lost/key=")
+		s.node.unreadable.Store(nil)
+		s.want(s.watch(query, false), "lost/key=1")
+	})
+}
+
 func TestResumeAfterDeletions(t *testing.T) {
 	withCluster(t, 2, core.Config{}, func(s *scene) {
 		s.put("w/a", "1")

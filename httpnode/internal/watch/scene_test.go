@@ -21,6 +21,7 @@ type testClient struct {
 	ctx     context.Context // canceled by Abort
 	cancel  context.CancelFunc
 	ended   atomic.Bool // Run has returned
+	err     error       // its result, once ended is set
 
 	mu     sync.Mutex
 	wrote  time.Time
@@ -140,8 +141,9 @@ func (s *scene) watch(q Query, stalled bool) *testClient {
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	s.watchers.Go(func() {
 		defer w.Close()
-		if err := w.Run(s.ctx, c); !errors.Is(err, ErrEnded) {
-			s.t.Error(err)
+		c.err = w.Run(s.ctx, c)
+		if !errors.Is(c.err, ErrEnded) {
+			s.t.Error(c.err)
 		}
 		c.ended.Store(true)
 	})

@@ -23,6 +23,14 @@ var (
 	ErrEnded    = errors.New("watch: the client is gone, or the node cannot fetch the writes of all shards")
 )
 
+// UnreadableError is an ErrEnded whose cause is a watched value that no replica can read.
+type UnreadableError struct {
+	Reason string // for the client; names the key
+}
+
+func (e *UnreadableError) Error() string { return "watch: " + e.Reason }
+func (e *UnreadableError) Unwrap() error { return ErrEnded }
+
 // Query holds the parameters of a watch.
 type Query struct {
 	Prefix      string
@@ -57,6 +65,7 @@ type Watcher struct {
 
 	configuration *view.Configuration  // of the last catch-up; nil before the first
 	fetched       []page.ShardPosition // after the last catch-up
+	unreadable    string               // see fetcher; of the last attempt to catch up
 
 	memory   budget.Reservation // for the entries of a catch-up
 	reserved int64              // bytes requested from memory, whose reservation may be capped lower
@@ -87,7 +96,7 @@ func (w *Watcher) Close() {
 }
 
 // Run sends events to client, one at a time, until ctx ends, a send fails, or the node can no longer
-// follow the cluster's writes. It returns ErrNoMemory or ErrEnded, and may be called only once.
+// follow the cluster's writes. It returns ErrNoMemory, ErrEnded or an *UnreadableError, and may be called only once.
 func (w *Watcher) Run(ctx context.Context, client Client) error {
 	c := w.hub.node.Configuration()
 	if c == nil {
@@ -103,6 +112,9 @@ func (w *Watcher) Run(ctx context.Context, client Client) error {
 	}
 	if w.lacking > 0 {
 		return ErrNoMemory
+	}
+	if w.unreadable != "" {
+		return &UnreadableError{Reason: w.unreadable}
 	}
 	return ErrEnded
 }
