@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
@@ -147,16 +148,45 @@ func spareWarnings(nodes []nodeStatus) (warnings []string) {
 		if spare.Status.ReplaceAfter == 0 && spare.Status.ReplicaCount == 0 {
 			continue // only an operator assigns it
 		}
-		room := spare.Status.Most
 		at := slices.IndexFunc(nodes, func(n nodeStatus) bool {
-			return n.State == "serving" && n.Status != nil && n.Status.Live > room && n.Status.Most > room
+			return n.State == "serving" && n.Status != nil && isTooSmallFor(spare.Status, n.Status)
 		})
-		if at >= 0 {
-			warnings = append(warnings, fmt.Sprintf("the spare %s has room for %d MiB, but shard %s takes %d MiB at %s; give it the same --max-memory",
-				spare.Address, room>>20, nodes[at].Shard, nodes[at].Status.Live>>20, nodes[at].Address))
+		if at < 0 {
+			continue
 		}
+		owner := &nodes[at]
+		remedy := "give it the same --max-memory"
+		if ejectsValues(owner.Status) && !ejectsValues(spare.Status) {
+			remedy = "it keeps all values in memory, so give it a --data-dir and the same release and --max-memory"
+		}
+		warnings = append(warnings, fmt.Sprintf("the spare %s has room for %d MiB, but shard %s takes %d MiB at %s; %s",
+			spare.Address, spare.Status.Most>>20, owner.Shard, memoryNeededAt(spare.Status, owner.Status)>>20, owner.Address, remedy))
 	}
 	return warnings
+}
+
+// ejectsValues reports whether a node keeps values only on disk when its memory is short.
+func ejectsValues(s *httpnode.Status) bool {
+	return s.Most > 0 && !s.Volatile && release.Parse(s.Release) >= release.V070
+}
+
+// isTooSmallFor reports whether the data of owner exceeds the memory of spare, and fits worse there than at owner.
+func isTooSmallFor(spare, owner *httpnode.Status) bool {
+	needed := memoryNeededAt(spare, owner)
+	return needed > spare.Most && (owner.Most > spare.Most || needed > owner.Live)
+}
+
+// memoryNeededAt returns the live heap that spare needs for the data of owner.
+func memoryNeededAt(spare, owner *httpnode.Status) uint64 {
+	ejectable := uint64(owner.ResidentValueBytes + owner.ColdValueBytes)
+	switch {
+	case ejectsValues(spare) == ejectsValues(owner):
+		return owner.Live
+	case ejectsValues(owner):
+		return owner.Live + ejectable
+	default:
+		return owner.Live - min(owner.Live, ejectable)
+	}
 }
 
 // line returns the line that kvnode status prints for the problem.

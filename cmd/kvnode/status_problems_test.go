@@ -114,6 +114,33 @@ func TestStatusWarnsOfSmallSpare(t *testing.T) {
 	}
 }
 
+func TestSpareWarningsWithColdValues(t *testing.T) {
+	const mib = 1 << 20
+	onDisk := httpnode.Status{Release: "0.7.0", Most: 100 * mib, Live: 10 * mib, ResidentValueBytes: 80 * mib, ColdValueBytes: 200 * mib}
+	inMemory := httpnode.Status{Release: "0.7.0", Most: 100 * mib, Live: 90 * mib, ResidentValueBytes: 80 * mib, Volatile: true}
+	const allValues = "takes 290 MiB at a:1; it keeps all values in memory"
+	for name, test := range map[string]struct {
+		owner, spare httpnode.Status
+		want         string
+	}{
+		"the keys fit":              {onDisk, httpnode.Status{Release: "0.7.0", Most: 20 * mib}, ""},
+		"the keys do not fit":       {onDisk, httpnode.Status{Release: "0.7.0", Most: 5 * mib}, "takes 10 MiB at a:1; give it"},
+		"the spare has no disk":     {onDisk, httpnode.Status{Release: "0.7.0", Most: 100 * mib, Volatile: true}, allValues},
+		"the spare runs 0.6.0":      {onDisk, httpnode.Status{Release: "0.6.0", Most: 100 * mib}, allValues},
+		"all values fit":            {onDisk, httpnode.Status{Release: "0.6.0", Most: 300 * mib}, ""},
+		"only the spare has a disk": {inMemory, httpnode.Status{Release: "0.7.0", Most: 20 * mib}, ""},
+	} {
+		test.spare.ReplaceAfter = 60
+		got := strings.Join(spareWarnings([]nodeStatus{
+			{Address: "a:1", State: "serving", Shard: "1", Status: &test.owner},
+			{Address: "b:1", State: "unassigned", Status: &test.spare},
+		}), "\n")
+		if !strings.Contains(got, test.want) || test.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
 func TestNoQuorumLeadsToRecover(t *testing.T) {
 	for obstacle, want := range map[string]bool{"missing: b:1, c:1, permanently: too many have lost their data": true, "missing: c:1": false} {
 		problems := mergeProblems([]nodeStatus{
