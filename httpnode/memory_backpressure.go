@@ -63,7 +63,7 @@ func (e *engine) waitForEndOfSurge(timeout time.Duration) {
 }
 
 const (
-	// throttledBytesPerSecond is the rate at which a node receives a sibling's writes in a surge, or while its disk
+	// throttledBytesPerSecond is the rate at which a node receives a peer's writes in a surge, or while its disk
 	// is behind.
 	throttledBytesPerSecond = 4 << 20
 	// maxThrottleTime is how long that lasts without a sync. By then the machine treats the disk as hung, and drops values.
@@ -103,7 +103,7 @@ func (b *writeBacklog) release(durable core.Position) {
 	}
 }
 
-// throttleReplication delays messages with replicated values while the backlog exceeds its limit. The caller holds the
+// throttleReplication delays replicated and forwarded values while the backlog exceeds its limit. The caller holds the
 // mutex, which is released meanwhile.
 func (e *engine) throttleReplication(messages []*wire.Message) {
 	b := &e.backlog
@@ -125,13 +125,20 @@ func (e *engine) throttleReplication(messages []*wire.Message) {
 	e.waitUnlessHalted(synced, delay)
 }
 
-// throttledTime returns the time that the replicated values in messages take at throttledBytesPerSecond.
+// throttledTime returns the time that the replicated values and large forwarded writes in messages take at
+// throttledBytesPerSecond. Each forwarder limits its writes in flight, but together they can exceed an owner's memory.
+// The entries of a shard's log do not count: their leader has few in flight, and a delay could cost it its quorum.
 func throttledTime(messages []*wire.Message) time.Duration {
 	size := 0
 	for _, message := range messages {
-		if batch, ok := message.Body.(*wire.Batch); ok {
-			for i := range batch.Writes {
-				size += len(batch.Writes[i].Value)
+		switch body := message.Body.(type) {
+		case *wire.Batch:
+			for i := range body.Writes {
+				size += len(body.Writes[i].Value)
+			}
+		case *wire.Forward:
+			if body.Op.Writes() && len(body.Value) >= minDelayedBytes {
+				size += len(body.Value)
 			}
 		}
 	}

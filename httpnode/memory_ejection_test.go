@@ -113,6 +113,23 @@ func TestSurge(t *testing.T) {
 	})
 }
 
+func TestThrottledMessages(t *testing.T) {
+	large := make([]byte, throttledBytesPerSecond)
+	for name, test := range map[string]struct {
+		body wire.Body
+		want time.Duration
+	}{
+		"large forwarded write": {&wire.Forward{Op: wire.OpPut, Value: large}, time.Second},
+		"small forwarded write": {&wire.Forward{Op: wire.OpPut, Value: large[:minDelayedBytes-1]}, 0},
+		"forwarded listing":     {&wire.Forward{Op: wire.OpList, Value: large}, 0},
+	} {
+		got := throttledTime([]*wire.Message{{Body: test.body}})
+		if got != test.want {
+			t.Errorf("%s: delayed by %v, want %v", name, got, test.want)
+		}
+	}
+}
+
 func TestReplicationWaitsForDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		value := make([]byte, throttledBytesPerSecond)
