@@ -2,18 +2,38 @@ package valkeyriestore
 
 import (
 	"errors"
+	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kvtools/valkeyrie/store"
 	"github.com/kvtools/valkeyrie/testsuite"
 
 	"github.com/sequitur-kv/sequitur/client"
-	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/test/faultnet"
+	"github.com/sequitur-kv/sequitur/internal/test/inproc"
 )
 
-func connect(t *testing.T, cluster *storetest.Store) *Store {
-	s, err := New(client.Config{Nodes: cluster.Addresses()})
+type cluster = inproc.Cluster[*httpnode.Node]
+
+// startCluster starts two shards on a network without sockets, so that they can run in virtual time.
+func startCluster(t *testing.T) *cluster {
+	return inproc.Start(t, faultnet.InMemory(t), 6, func(at inproc.Place) (*httpnode.Node, error) {
+		return httpnode.New(httpnode.Config{
+			Machine:  core.Config{Address: at.Address, View: at.View, ShardCount: 2},
+			Listener: at.Port,
+			Dialer:   at.Port,
+		})
+	})
+}
+
+func connect(t *testing.T, c *cluster) *Store {
+	transport := &http.Transport{DialContext: c.Net.DialContext}
+	t.Cleanup(transport.CloseIdleConnections)
+	s, err := New(client.Config{Nodes: c.Addresses, Transport: transport})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -21,27 +41,21 @@ func connect(t *testing.T, cluster *storetest.Store) *Store {
 	return s
 }
 
+// TestSuite runs in virtual time, because valkeyrie's tests fail if the machine stalls for a second.
 func TestSuite(t *testing.T) {
-	cluster := storetest.Start(t, 6, 2)
-	s := connect(t, cluster)
-	t.Cleanup(func() { testsuite.RunCleanup(t, s) })
-	for name, test := range map[string]func(*testing.T, store.Store){
-		"Common":   testsuite.RunTestCommon,
-		"Atomic":   testsuite.RunTestAtomic,
-		"Lock":     testsuite.RunTestLock,
-		"ListLock": testsuite.RunTestListLock,
-		"LockTTL":  func(t *testing.T, s store.Store) { testsuite.RunTestLockTTL(t, s, connect(t, cluster)) },
-		"WatchAndTTL": func(t *testing.T, s store.Store) {
-			testsuite.RunTestWatch(t, s) // it leaves writes in flight, which fail if t ends at once
-			testsuite.RunTestTTL(t, s, connect(t, cluster))
-		},
-		"KeepAlive": testKeepAlive,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(t, s)
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t)
+		s := connect(t, c)
+		testsuite.RunTestCommon(t, s)
+		testsuite.RunTestAtomic(t, s)
+		testsuite.RunTestWatch(t, s)
+		testsuite.RunTestLock(t, s)
+		testsuite.RunTestListLock(t, s)
+		testsuite.RunTestLockTTL(t, s, connect(t, c))
+		testsuite.RunTestTTL(t, s, connect(t, c))
+		testKeepAlive(t, s)
+		testsuite.RunCleanup(t, s)
+	})
 }
 
 // A renewal keeps the value, but a pair from before it no longer deletes the key.
