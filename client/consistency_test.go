@@ -154,7 +154,6 @@ func TestHangingNodeInIsolatedRegion(t *testing.T) {
 	})
 }
 
-// TestCloseReleasesAbandonedLease closes the client right after an acquisition has timed out, as a command does.
 func TestAbandonedLeaseLeavesVariablesAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keyIsUsed = `422 {"code":"invalid"}`
@@ -172,6 +171,7 @@ func TestAbandonedLeaseLeavesVariablesAlone(t *testing.T) {
 	})
 }
 
+// TestCloseReleasesAbandonedLease closes the client right after an acquisition has timed out, as a command does.
 func TestCloseReleasesAbandonedLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const acquired = `201 {"value":{"number":7,"holder":1}}`
