@@ -219,9 +219,15 @@ func (c *cluster) request(t *testing.T, i int, method, path, body string, header
 
 // retry is like request, but repeats the request after a 503, which a busy machine can cause at any time. It does not
 // repeat a POST that may have taken effect, unless it has an idempotency key.
-func (c *cluster) retry(t *testing.T, i int, method, path, body string, header ...string) (r api.Response) {
+func (c *cluster) retry(t *testing.T, i int, method, path, body string, header ...string) api.Response {
 	t.Helper()
 	idempotent := method != http.MethodPost || slices.Contains(header, "Idempotency-Key")
+	return c.resend(t, idempotent, i, method, path, body, header...)
+}
+
+// resend is like retry, but the caller decides whether the request may take effect twice.
+func (c *cluster) resend(t *testing.T, idempotent bool, i int, method, path, body string, header ...string) (r api.Response) {
+	t.Helper()
 	poll.UntilNil(t, fmt.Sprintf("%s %.100s at node %d", method, path, i+1), func() error {
 		r = c.request(t, i, method, path, body, header...)
 		if r.Status == http.StatusServiceUnavailable && (idempotent || r.Members["code"] == "unavailable") {

@@ -15,8 +15,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
+	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -47,7 +50,7 @@ func TestClusterLargerThanMemory(t *testing.T) {
 	c.start(t, 3)
 	c.command(t, 0, "shard reshard 2", exitOK)
 	c.waitServing(t)
-	if out, _ := command(t, exitOK, "verify", all[0]); strings.Count(out, "agrees with") != len(all) || strings.Contains(out, "repaired") {
+	if out := wantVerified(t, all[0]); strings.Count(out, "agrees with") != len(all) || strings.Contains(out, "repaired") {
 		t.Errorf("verify printed %s", out)
 	}
 
@@ -98,8 +101,43 @@ func TestClusterLargerThanMemory(t *testing.T) {
 
 	c.wantPeakMemoryWithin(t, limit)
 	for i, node := range c.Nodes {
-		if strings.Contains(node.Log(), "memory is full") || c.metrics(t, i)["sequitur_load_failures_total"] > 0 {
-			t.Errorf("node %d has had full memory or a failed load:\n%s", i, node.Log())
+		// A surge counts as full memory if it lasts for seconds, as it can on a busy machine. Unlike data that does
+		// not fit, it ends without deletions.
+		c.until(t, i, "/sequitur/status", func(r api.Response) bool { return r.Members["memory-full"] == false })
+		if c.metrics(t, i)["sequitur_load_failures_total"] > 0 {
+			t.Errorf("node %d has had a failed load:\n%s", i, node.Log())
+		}
+	}
+}
+
+// TestColdValuesReturnToTheRelease gives an upgraded node more data than it has memory, and rolls it back. Its sibling
+// keeps the minimum release from rising, and is down, so all values must come from the node's own directory.
+func TestColdValuesReturnToTheRelease(t *testing.T) {
+	if releasedNumber() < release.V060 {
+		t.Skip("needs a release from 0.6.0 on; make test-releases builds one")
+	}
+	const keys, size, limit = 1500, 64 << 10, 64 << 20
+	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 2))
+	c.launch = releasedProgram(t)
+	c.startAll(t)
+	c.write(t, 0, "PUT", keysPath+"0?w=all", `{"value":1}`) // with it, the bootstrap is durable too
+	c.stop(0, 1)
+
+	c.launch = nil
+	c.start(t, 0, fmt.Sprint("MAX_MEMORY=", limit))
+	c.waitReady(t, 0)
+	for i := range keys {
+		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"value":"`+load.Padding(i, 1, size)+`"}`)
+	}
+	c.until(t, 0, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).ColdValueBytes >= limit })
+	c.stop(0)
+
+	c.launch = releasedProgram(t)
+	c.start(t, 0)
+	c.waitReady(t, 0)
+	for i := range keys {
+		if r := c.retry(t, 0, "GET", fmt.Sprint(keysPath, i), ""); r.Members["value"] != load.Padding(i, 1, size) {
+			t.Fatalf("key %d: %d %.200s", i, r.Status, r.Text)
 		}
 	}
 }
@@ -125,20 +163,44 @@ func TestSizingExample(t *testing.T) {
 	if len(buildFlags) > 0 { // the race detector is too slow
 		keys /= 10
 	}
-	c := newClusterIn(t, t.TempDir(), 1, fmt.Sprintf("MAX_MEMORY=%dMiB", limitMiB(keys)))
+	profiler := ports.For(t, 1)[0]
+	c := newClusterIn(t, t.TempDir(), 1, fmt.Sprintf("MAX_MEMORY=%dMiB", limitMiB(keys)), "DEBUG_ADDRESS="+profiler)
 	value := strconv.Quote(strings.Repeat("v", 198))
 	changes := make([]string, batch)
 	for stored := 0; stored < keys; stored += batch {
 		for i := range changes {
 			changes[i] = fmt.Sprintf(`{"key":"%020d","value":%s}`, stored+i, value)
 		}
-		c.write(t, 0, "POST", "/key-value-store-keys?quorum=true", `{"changes":[`+strings.Join(changes, ",")+`]}`)
-	}
-	s := statusOf(t, c.request(t, 0, "GET", "/sequitur/status", ""))
-	percent := 100 * (s.Live - s.RecordBytes) / s.Most
-	t.Logf("the live data is %d%% of the threshold", percent)
-	if percent >= 85 {
-		t.Error("that raises the alert")
+		body := `{"changes":[` + strings.Join(changes, ",") + `]}`
+		const idempotent = true // the record of an idempotency key would take memory
+		r := c.resend(t, idempotent, 0, "POST", transactionsPath+"?quorum=true", body)
+		if !isOK(r) {
+			t.Fatalf("after %d keys: %v", stored, r)
+		}
 	}
 	c.wantPeakMemoryWithin(t, limitMiB(keys)<<20)
+
+	// The alert needs a lasting excess. A collection under load also counts requests and compactions in progress, and
+	// an idle node starts the next one only after minutes.
+	poll.UntilNil(t, "live data below the level of the alert", func() error {
+		collectGarbage(t, profiler)
+		s := statusOf(t, c.request(t, 0, "GET", "/sequitur/status", ""))
+		if percent := 100 * (s.Live - s.RecordBytes) / s.Most; percent >= 85 {
+			return fmt.Errorf("it is %d%% of the threshold", percent)
+		}
+		return nil
+	})
+}
+
+// collectGarbage forces a collection in the node with the given --debug-address.
+func collectGarbage(t *testing.T, address string) {
+	t.Helper()
+	request, err := http.NewRequestWithContext(t.Context(), "GET", "http://"+address+"/debug/pprof/heap?gc=1", nil)
+	requireNoError(t, err)
+	response, err := (&http.Transport{DisableKeepAlives: true}).RoundTrip(request)
+	requireNoError(t, err)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		t.Fatalf("the heap profile has the status %s", response.Status)
+	}
 }

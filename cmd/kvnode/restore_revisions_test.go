@@ -15,14 +15,14 @@ func TestRestoreKeepsRevisionsAndPreviousValues(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	c := newClusterIn(t, t.TempDir(), 2, "SHARD_COUNT=1")
-	outdated := c.request(t, 0, "PUT", keysPath+"a?quorum=true", `{"value":1,"ttl":600}`).Revision()
+	outdated := c.retry(t, 0, "PUT", keysPath+"a?quorum=true", `{"value":1,"ttl":600}`).Revision()
 	writeAll := func() (responses []api.Response) {
 		for _, changes := range []string{
 			`{"key":"a","value":2,"keep-ttl":true,"previous":true}`,
 			`{"key":"a","if-revision":"1"}`,
 			`{"key":"a","if-match":"*"},{"key":"b","value":1}`,
 		} {
-			r := c.request(t, 0, "POST", transactionsPath, `{"changes":[`+changes+`]}`, "Idempotency-Key", changes, "Prefer", "revisions")
+			r := c.retry(t, 0, "POST", transactionsPath, `{"changes":[`+changes+`]}`, "Idempotency-Key", changes, "Prefer", "revisions")
 			if r.Status != 200 && r.Status != 412 {
 				t.Fatalf("%s: %v", changes, r)
 			}
@@ -32,7 +32,7 @@ func TestRestoreKeepsRevisionsAndPreviousValues(t *testing.T) {
 		return responses
 	}
 	first := writeAll()
-	kept := c.request(t, 0, "GET", keysPath+"b?quorum=true", "").Revision()
+	kept := c.retry(t, 0, "GET", keysPath+"b?quorum=true", "").Revision()
 	path := filepath.Join(t.TempDir(), "backup")
 	command(t, exitOK, "backup", "--cluster", c.Addresses[0], path)
 	c.restoreAll(t, 1, map[int][]string{0: {path}})
@@ -43,7 +43,7 @@ func TestRestoreKeepsRevisionsAndPreviousValues(t *testing.T) {
 		}
 	}
 	for target, want := range map[string]int{"a?if-revision=" + outdated: 412, "b?if-revision=" + kept: 200} {
-		if r := c.request(t, 1, "DELETE", keysPath+target, ""); r.Status != want {
+		if r := c.retry(t, 1, "DELETE", keysPath+target, "", "Idempotency-Key", target); r.Status != want {
 			t.Errorf("DELETE %s: %v, want %d", target, r, want)
 		}
 	}

@@ -219,7 +219,7 @@ func TestFencingTokensAfterRestore(t *testing.T) {
 		c.restoreAll(t, 2, map[int][]string{0: {path}})
 		before := revision
 		for i := range 8 { // plain writes of keys that the backup lacks, at each node
-			a := c.request(t, i%len(c.Addresses), "PUT", fmt.Sprint(keysPath, before, "-", i, "?w=all"), `{"value":1}`)
+			a := c.write(t, i%len(c.Addresses), "PUT", fmt.Sprint(keysPath, before, "-", i, "?w=all"), `{"value":1}`)
 			if a.Revision() <= before {
 				t.Errorf("revision %q, want more than %s: %v", a.Revision(), before, a)
 			}

@@ -32,6 +32,17 @@ func (c *cluster) loseValue(t *testing.T, i int, key string) {
 	c.append(t, i, record.AsLost())
 }
 
+// wantUnreadable waits until node i reports that it cannot read key. Until then, it may only be unavailable.
+func (c *cluster) wantUnreadable(t *testing.T, i int, key string) {
+	t.Helper()
+	c.until(t, i, keysPath+key, func(r api.Response) bool {
+		if r.Status != 503 {
+			t.Fatalf("GET %q = %d %.200s, want 503", key, r.Status, r.Text)
+		}
+		return strings.Contains(r.Text, `Cannot read the value of key \"`+key+`\"`)
+	})
+}
+
 // drillUnreadableKeys loses one value at one replica, and another at both.
 func drillUnreadableKeys(t *testing.T, d *drill) {
 	d.begin(t, 2)
@@ -48,10 +59,7 @@ func drillUnreadableKeys(t *testing.T, d *drill) {
 	d.waitReady(t)
 	d.wantNoticed(t, "problem (unreadable-keys)", "SequiturUnreadableKeys")
 	d.until(t, 0, keysPath+"saved", func(r api.Response) bool { return r.Members["value"] == value })
-	r, err := d.try(0, "GET", keysPath+"KEY", "")
-	if err != nil || r.Status != 503 || !strings.Contains(r.Text, `Cannot read the value of key \"KEY\"`) {
-		t.Errorf("GET = %d %s, %v; want a 503 that names the key", r.Status, r.Text, err)
-	}
+	d.wantUnreadable(t, 0, "KEY")
 	d.run(t, exitOK)
 }
 

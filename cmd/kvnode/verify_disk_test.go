@@ -41,6 +41,25 @@ func (c *cluster) damageTable(t *testing.T, i int) string {
 	return "store/" + filepath.Base(tables[0])
 }
 
+// wantVerified runs kvnode verify, which must succeed, and returns its output. On a busy machine, a node or its disk
+// may briefly seem down, so it repeats a comparison that is incomplete and has repaired nothing.
+func wantVerified(t *testing.T, address string) (output string) {
+	t.Helper()
+	poll.UntilNil(t, "a complete comparison", func() error {
+		code, stdout, stderr := execute(t.Context(), nil, "verify", address)
+		if code == exitOK {
+			output = stdout
+			return nil
+		}
+		err := fmt.Errorf("kvnode verify: exit code %d\n%s%s", code, stdout, stderr)
+		if !strings.Contains(stderr, "the comparison is incomplete") || strings.Contains(stdout, "repaired") {
+			t.Fatal(err)
+		}
+		return err
+	})
+	return output
+}
+
 func TestVerifyRepairsAllDisks(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -52,6 +71,7 @@ func TestVerifyRepairsAllDisks(t *testing.T) {
 	for i, address := range c.Addresses {
 		want = append(want, address+" agrees with 2 other replicas\n  damaged file, repaired: "+c.damageTable(t, i))
 	}
+	c.waitServing(t)
 	stdout, _ := command(t, exitDiffered, "verify", c.Addresses[0])
 	wantText(t, stdout, want...)
 	c.Kill()
@@ -62,7 +82,7 @@ func TestVerifyRepairsAllDisks(t *testing.T) {
 			c.want(t, i, "GET", fmt.Sprint(keysPath, k), "", 200, api.FoundBody("*", "1", "1"))
 		}
 	}
-	command(t, exitOK, "verify", c.Addresses[0])
+	wantVerified(t, c.Addresses[0])
 }
 
 func TestVerifyChecksSpares(t *testing.T) {
@@ -82,7 +102,7 @@ func TestVerifyChecksSpares(t *testing.T) {
 	_, stdout, _ := execute(t.Context(), nil, "verify", owner) // the exit code depends on which check comes first
 	wantText(t, stdout, "spare: "+c.Addresses[spare]+"\n  damaged file, repaired")
 	c.stop(spare)
-	command(t, exitOK, "verify", owner)
+	wantVerified(t, owner)
 }
 
 func drillDiskDamaged(t *testing.T, d *drill) {
@@ -170,10 +190,7 @@ func (c *cluster) wantColdValues(t *testing.T, unreadable ...int) {
 	t.Helper()
 	for k := range coldKeys {
 		if slices.Contains(unreadable, k) {
-			r := c.request(t, 0, "GET", coldPath(k), "")
-			if r.Status != 503 || !strings.Contains(r.Text, fmt.Sprintf(`key \"%03d\"`, k)) {
-				t.Fatalf("unreadable key %d: %d %.200s", k, r.Status, r.Text)
-			}
+			c.wantUnreadable(t, 0, strings.TrimPrefix(coldPath(k), keysPath))
 			continue
 		}
 		r := c.retry(t, 0, "GET", coldPath(k), "")
@@ -199,7 +216,7 @@ func TestDamagedColdValuesWithSiblings(t *testing.T) {
 	})
 	c.killAndRestart(t, 0)
 	c.waitServing(t)
-	command(t, exitOK, "verify", c.Addresses[0])
+	wantVerified(t, c.Addresses[0])
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
 	c.wantColdValues(t)
@@ -227,5 +244,5 @@ func TestDamagedColdValuesAlone(t *testing.T) {
 		c.write(t, 0, "PUT", coldPath(k), `{"value":"`+coldValue(k)+`"}`)
 	}
 	c.wantColdValues(t)
-	command(t, exitOK, "verify", c.Addresses[0])
+	wantVerified(t, c.Addresses[0])
 }
