@@ -1,10 +1,41 @@
 package fastpath
 
 import (
+	"maps"
+	"math/rand/v2"
+	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
+
+func TestResponseHeaderBehavesLikeMap(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var h responseHeader
+	for response := range 1000 {
+		want := http.Header{}
+		for step := range random.IntN(10) {
+			name := strconv.Itoa(random.IntN(6))
+			want[name] = []string{strconv.Itoa(step)}
+			switch random.IntN(10) {
+			case 0:
+				delete(want, name)
+				delete(h.asMap(), name)
+			case 1:
+				h.asMap()[name] = want[name]
+			default:
+				h.set(name, want[name])
+			}
+		}
+		matches := func(f headerField, name string) bool { return f.name == name && slices.Equal(f.values, want[name]) }
+		if got := h.sorted(); !slices.EqualFunc(got, slices.Sorted(maps.Keys(want)), matches) {
+			t.Fatalf("response %d has the fields %v, want %v", response, got, want)
+		}
+		h.reset()
+	}
+}
 
 func TestSetHeader(t *testing.T) {
 	var w responseWriter
@@ -18,7 +49,7 @@ func TestSetHeader(t *testing.T) {
 		clear(text)
 	}
 	for name, want := range values {
-		if fast, slow := w.header.Get(name), recorder.Header().Get(name); fast != want || slow != want {
+		if fast, slow := w.Header().Get(name), recorder.Header().Get(name); fast != want || slow != want {
 			t.Errorf("%s is %q on the fast path and %q otherwise, want %q", name, fast, slow, want)
 		}
 	}

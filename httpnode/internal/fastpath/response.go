@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/http"
 	"net/textproto"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -17,8 +16,7 @@ import (
 type responseWriter struct {
 	conn    net.Conn
 	timeout time.Duration // time limit for writing a response; 0: none
-	header  http.Header
-	fields  []headerField // the same, sorted by name
+	header  responseHeader
 	storage headerStorage
 
 	status             int // 0: the header is not written yet
@@ -29,11 +27,6 @@ type responseWriter struct {
 	*responseBuffers          // nil between responses, so that an idle connection holds no buffers
 	date               []byte // cached Date header line
 	second             int64  // Unix time for which date was formatted
-}
-
-type headerField struct {
-	name   string
-	values []string
 }
 
 // responseBuffers holds the buffers of a response.
@@ -50,10 +43,11 @@ var responseBuffersPool = sync.Pool{New: func() any { return new(responseBuffers
 var newlineReplacer = strings.NewReplacer("\r", " ", "\n", " ")
 
 func (w *responseWriter) init(conn net.Conn, timeout time.Duration) {
-	w.conn, w.timeout, w.header = conn, timeout, http.Header{}
+	w.conn = conn
+	w.timeout = timeout
 }
 
-func (w *responseWriter) Header() http.Header { return w.header }
+func (w *responseWriter) Header() http.Header { return w.header.asMap() }
 
 // WriteHeader formats the status line and the headers into the buffer. It does not support informational (1xx)
 // statuses.
@@ -63,14 +57,8 @@ func (w *responseWriter) WriteHeader(status int) {
 	}
 	w.status, w.responseBuffers = status, responseBuffersPool.Get().(*responseBuffers)
 	w.hasLength, w.hasType, w.closes = false, false, false
-	w.fields = w.fields[:0]
-	for name, values := range w.header {
-		w.fields = append(w.fields, headerField{name, values})
-	}
-	slices.SortFunc(w.fields, func(a, b headerField) int { return strings.Compare(a.name, b.name) })
-	head := strconv.AppendInt(append(w.head[:0], "HTTP/1.1 "...), int64(status), 10)
-	head = append(append(append(head, ' '), http.StatusText(status)...), "\r\n"...)
-	for _, field := range w.fields {
+	head := appendStatusLine(w.head[:0], status)
+	for _, field := range w.header.sorted() {
 		name, values := field.name, field.values
 		switch name {
 		case "Content-Length":
@@ -85,15 +73,22 @@ func (w *responseWriter) WriteHeader(status int) {
 			w.closes = len(values) > 0 && values[0] == "close"
 		}
 		for _, value := range values {
-			if !allBytesInClass(value, inValue) {
+			if strings.IndexByte(value, '\n') >= 0 || strings.IndexByte(value, '\r') >= 0 {
 				value = newlineReplacer.Replace(value)
 			}
 			head = append(append(head, name...), ": "...)
 			head = append(append(head, textproto.TrimString(value)...), "\r\n"...)
 		}
 	}
-	clear(w.fields) // an idle connection must not retain the values
 	w.head, w.body = head, w.body[:0]
+}
+
+func appendStatusLine(buf []byte, status int) []byte {
+	if status == http.StatusOK {
+		return append(buf, "HTTP/1.1 200 OK\r\n"...)
+	}
+	buf = strconv.AppendInt(append(buf, "HTTP/1.1 "...), int64(status), 10)
+	return append(append(append(buf, ' '), http.StatusText(status)...), "\r\n"...)
 }
 
 func (w *responseWriter) hasBody() bool {
@@ -131,7 +126,7 @@ func (w *responseWriter) finish(now time.Time) bool {
 		responseBuffersPool.Put(w.responseBuffers)
 	}
 	w.status, w.responseBuffers, w.sent = 0, nil, false
-	clear(w.header)
+	w.header.reset()
 	w.storage.reset()
 	return w.err == nil && !w.closes
 }
