@@ -72,7 +72,7 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 	err := log.Snapshot(ctx, func(position core.Position) (err error) {
 		header := b.backupHeader(position)
 		w.Header()["Content-Type"] = []string{"application/octet-stream"}
-		setNoStore(w.Header())
+		setNoStore(w)
 		writer, err = backup.NewWriter(&deadlineWriter{w, http.NewResponseController(w)}, header)
 		return err
 	}, scanner.Add)

@@ -108,7 +108,7 @@ func writeStoredContent(w http.ResponseWriter, r *http.Request, contentType stri
 	header.Set("Content-Security-Policy", "sandbox; default-src 'none'")
 	header.Set("Cross-Origin-Resource-Policy", "same-origin")
 	header.Set("X-Content-Type-Options", "nosniff")
-	setNoStore(header)
+	setNoStore(w)
 	w.WriteHeader(http.StatusOK)
 	if r.Method != http.MethodHead {
 		// The wrapper hides ReadFrom, which would write each small piece to the socket. An error means that the client is gone.

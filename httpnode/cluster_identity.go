@@ -58,6 +58,9 @@ func (e *engine) rejectOtherClusters(next http.Handler) http.Handler {
 // That can happen while the body arrives, or between the queries of a listing. The caller holds the mutex until the
 // machine has the request. From then on, the machine ends the request itself if it leaves.
 func (e *engine) rejectIfClusterChanged(ctx context.Context, c *machineCall) bool {
+	if !e.hasLeftCluster { // saves the search of ctx
+		return false
+	}
 	wanted, named := ctx.Value(wantedClusterKey{}).(uint64)
 	if !named || wanted == e.cluster.Load() {
 		return false
@@ -75,7 +78,12 @@ func (e *engine) publishCluster(configuration *view.Configuration) {
 	if configuration != nil {
 		id = uint64(configuration.Cluster)
 	}
-	if id != e.cluster.Load() { // a store in every step would slow down the readers
-		e.cluster.Store(id)
+	previous := e.cluster.Load()
+	if id == previous { // a store in every step would slow down the readers
+		return
+	}
+	e.cluster.Store(id)
+	if previous != 0 {
+		e.hasLeftCluster = true
 	}
 }

@@ -134,7 +134,7 @@ func evaluateReadPreconditions(r *http.Request, value []byte) (status int, faile
 // writeFailedReadConditionResponse writes the response to a read whose condition does not hold.
 func (k *keyHandler) writeFailedReadConditionResponse(w http.ResponseWriter, r *http.Request, status int, response *core.Response) {
 	if status == http.StatusNotModified {
-		setNoStore(w.Header())
+		setNoStore(w)
 		w.WriteHeader(status)
 		return
 	}

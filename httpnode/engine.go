@@ -25,6 +25,7 @@ import (
 // After field.
 type engine struct {
 	address       string
+	created       time.Time
 	log           Log
 	reader        recordReader // nil if the log cannot read
 	logger        *slog.Logger
@@ -68,6 +69,7 @@ type engine struct {
 	lagging       atomic.Bool    // see core.Output.Lagging
 	cluster       atomic.Uint64  // see publishCluster
 
+	hasLeftCluster   bool   // cluster has had another nonzero value
 	removedDirectory string // see handleRemovedDirectory; "" while the data directory is in place
 
 	recording      *recording.File // nil if not recording
@@ -114,8 +116,9 @@ type engine struct {
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
 	reader, _ := log.(recordReader)
 	return &engine{
-		reader: reader,
-		log:    log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
+		created: time.Now(),
+		reader:  reader,
+		log:     log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
 		setMinRelease: func(release.Number) {}, checkPlacement: func(*view.Configuration) {}, calls: make(map[core.RequestID]*machineCall), syncs: syncStats{origin: time.Now()},
 		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
 		queuedCopies:    func() int { return 0 },

@@ -15,10 +15,10 @@ import (
 // metrics. If ctx ends first, the request is canceled and the response has status zero. The caller must release the
 // call.
 func (e *engine) submitWithMetrics(ctx context.Context, request core.Request) *machineCall {
-	begin := time.Now()
+	begin := time.Since(e.created) // unlike time.Now, it reads only the monotonic clock
 	c := e.pool.newCall()
 	e.submit(ctx, c, request)
-	e.requests.recordCompleted(request.Op, c, time.Since(begin))
+	e.requests.recordCompleted(request.Op, c, time.Since(e.created)-begin)
 	return c
 }
 

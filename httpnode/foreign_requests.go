@@ -27,7 +27,7 @@ func rejectForeignRequests(hosts hostList, next http.Handler) http.Handler {
 		switch {
 		case !hosts.allows(r.Host):
 			reason = fmt.Sprintf("The host %.100q is not allowed; add it to the node's --host-allowlist (HOST_ALLOWLIST)", hostName(r.Host))
-		case origins.Check(r) != nil && !needsPreflight(r):
+		case r.Method == http.MethodPost && origins.Check(r) != nil && !needsPreflight(r):
 			reason = "A cross-site POST requires Content-Type: application/json. Nothing was written"
 			if isBytesRequest(r) {
 				reason = "A cross-site upload requires PUT. Nothing was written"
@@ -43,12 +43,9 @@ func rejectForeignRequests(hosts hostList, next http.Handler) http.Handler {
 	})
 }
 
-// needsPreflight reports whether a browser sends a preflight request before it sends the write r to another site. The
-// node never allows such a write, but a proxy may.
+// needsPreflight reports whether a browser sends a preflight request before it sends the POST r to another site, as it
+// does for every PUT and DELETE. The node never allows such a write, but a proxy may.
 func needsPreflight(r *http.Request) bool {
-	if r.Method != http.MethodPost {
-		return true
-	}
 	kind, _, _ := mime.ParseMediaType(strings.Join(r.Header["Content-Type"], ","))
 	return kind == jsonType[0]
 }

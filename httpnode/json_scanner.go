@@ -322,6 +322,16 @@ func (s *jsonScanner) scanNumber() error {
 	return nil
 }
 
+// plainPrefixLength returns the number of ASCII characters at the start of text that stand for themselves in a string.
+func plainPrefixLength(text []byte) int {
+	for i, c := range text {
+		if c < ' ' || c >= utf8.RuneSelf || c == '"' || c == '\\' {
+			return i
+		}
+	}
+	return len(text)
+}
+
 // scanString scans a string that begins at its opening quote and returns its raw contents.
 func (s *jsonScanner) scanString() ([]byte, error) {
 	s.at++
@@ -338,7 +348,7 @@ func (s *jsonScanner) scanString() ([]byte, error) {
 		case c < ' ':
 			return nil, s.syntaxError()
 		case c < utf8.RuneSelf:
-			s.at++
+			s.at += plainPrefixLength(s.text[s.at:])
 		default:
 			r, size := utf8.DecodeRune(s.text[s.at:])
 			if r == utf8.RuneError && size == 1 {

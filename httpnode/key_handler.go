@@ -36,21 +36,26 @@ type keyHandler struct {
 }
 
 // keyFromPath returns the key that a request names: the rest of its URL-decoded path after the route's prefix.
-func keyFromPath(params httprouter.Params) string { return params[0].Value[1:] }
+func keyFromPath(r *http.Request) string {
+	if key, ok := strings.CutPrefix(r.URL.Path, keyPathPrefix); ok {
+		return key
+	}
+	return strings.TrimPrefix(r.URL.Path, bytesPathPrefix)
+}
 
-func (k *keyHandler) serveGet(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	k.serveKeyRequest(w, r, core.Request{Op: wire.OpGet, Key: keyFromPath(params)})
+func (k *keyHandler) serveGet(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	k.serveKeyRequest(w, r, core.Request{Op: wire.OpGet, Key: keyFromPath(r)})
 }
 
 // serveDelete and servePut clone the key, because the state machine retains it, and a substring would keep the whole
 // request line in memory.
 
-func (k *keyHandler) serveDelete(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	k.serveKeyRequest(w, r, core.Request{Op: wire.OpDelete, Key: strings.Clone(keyFromPath(params))})
+func (k *keyHandler) serveDelete(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	k.serveKeyRequest(w, r, core.Request{Op: wire.OpDelete, Key: strings.Clone(keyFromPath(r))})
 }
 
-func (k *keyHandler) servePut(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	k.serveKeyRequest(w, r, core.Request{Op: wire.OpPut, Key: strings.Clone(keyFromPath(params))})
+func (k *keyHandler) servePut(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	k.serveKeyRequest(w, r, core.Request{Op: wire.OpPut, Key: strings.Clone(keyFromPath(r))})
 }
 
 // serveKeyRequest validates the request, submits it to the machine and writes the response.
@@ -104,8 +109,6 @@ func (k *keyHandler) valuesFit(textSize int, decodedSize func() int) bool {
 // parseKeyRequest parses the body, query and headers into req. If they are invalid, it writes the error response and
 // returns false.
 func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req *keyRequest) bool {
-	b := k.newBodyBuffer()
-	defer b.release()
 	request := &req.request
 	opts := requestOptions{op: request.Op}
 	f := plainRequestEstimator
@@ -113,10 +116,16 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 		f.perByte = changeEstimator.perByte
 	}
 	var err error
-	if request.Op == wire.OpPut && isBytesRequest(r) {
-		request.Value, err = b.readBytes(r, k.maxValueSize, &req.memory, f)
-	} else {
-		err = b.readJSONObject(r, k.bodyLimit(), &req.memory, f, opts.parseBodyField)
+	req.memory.Request = r
+	needsBuffer := request.Op == wire.OpPut || r.ContentLength != 0
+	if needsBuffer {
+		b := k.newBodyBuffer()
+		defer b.release()
+		if request.Op == wire.OpPut && isBytesRequest(r) {
+			request.Value, err = b.readBytes(r, k.maxValueSize, &req.memory, f)
+		} else {
+			err = b.readJSONObject(r, k.bodyLimit(), &req.memory, f, opts.parseBodyField)
+		}
 	}
 	if err != nil {
 		writeBodyError(w, r, err)

@@ -24,7 +24,7 @@ func (n *Node) newMetricsHandler() httprouter.Handle {
 		MaxRequestsInFlight: maxScrapes,
 	})
 	return func(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-		setNoStore(w.Header())
+		setNoStore(w)
 		joining := varyJoiningWriter{w}
 		handler.ServeHTTP(joining, r)
 		joining.joinVary() // an empty response has not sent its header yet

@@ -21,6 +21,6 @@ func serveOpenAPI(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) {
 	header := w.Header()
 	header.Set("Content-Type", "application/yaml")
 	header.Set("Content-Length", strconv.Itoa(len(openAPI)))
-	setNoStore(header)
+	setNoStore(w)
 	_, _ = io.WriteString(w, openAPI) // an error means that the client is gone
 }

@@ -26,8 +26,8 @@ type keyRequest struct {
 func (r *keyRequest) isTransaction() bool { return r.request.Key == "" }
 
 // servePost handles a POST on a key, which changes a counter, a set, a lease or a time to live.
-func (k *keyHandler) servePost(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	req := keyRequest{request: core.Request{Op: wire.OpChange, Key: keyFromPath(params)}, memory: k.decoded.NewReservation()}
+func (k *keyHandler) servePost(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	req := keyRequest{request: core.Request{Op: wire.OpChange, Key: keyFromPath(r)}, memory: k.decoded.NewReservation()}
 	defer req.memory.Release()
 	switch {
 	case !checkKey(w, r, req.request.Key) || !k.parsePost(w, r, &req):

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 )
 
 // tokenHeader is the HTTP header that carries causal consistency tokens, spelled as net/http canonicalizes it.
@@ -35,12 +37,12 @@ func putBuffer(buf *[]byte) {
 
 // setNoStore forbids caching of a response. A cached response would carry a stale causal token, and could show the
 // client an older value than one that it has already seen.
-func setNoStore(header http.Header) { header["Cache-Control"] = noStore }
+func setNoStore(w http.ResponseWriter) { fastpath.SetHeaderValues(w, "Cache-Control", noStore) }
 
 // writeJSON writes a response with the given status and JSON body.
 func writeJSON(w http.ResponseWriter, status int, body []byte) {
 	if len(body) > 1024 { // for short bodies, let net/http set Content-Length, which saves an allocation
-		w.Header()["Content-Length"] = []string{strconv.Itoa(len(body))}
+		fastpath.SetHeaderValues(w, "Content-Length", []string{strconv.Itoa(len(body))})
 	}
 	writeJSONHeader(w, status)
 	w.Write(body) // an error means that the client is gone
@@ -48,9 +50,8 @@ func writeJSON(w http.ResponseWriter, status int, body []byte) {
 
 // writeJSONHeader sends the header of a JSON response.
 func writeJSONHeader(w http.ResponseWriter, status int) {
-	header := w.Header()
-	header["Content-Type"] = jsonType
-	setNoStore(header)
+	fastpath.SetHeaderValues(w, "Content-Type", jsonType)
+	setNoStore(w)
 	w.WriteHeader(status)
 }
 

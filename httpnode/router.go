@@ -3,6 +3,7 @@ package httpnode
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -40,7 +41,7 @@ func (n *Node) routes(a *clientAPI) []route {
 		maxSetSize: n.config.Machine.MaxSetBytes, authorizeChanges: n.authorizeChanges,
 	}
 	lists := n.newListHandler(a)
-	one := func(_ *http.Request, params httprouter.Params) string { return keyFromPath(params) }
+	one := func(r *http.Request, _ httprouter.Params) string { return keyFromPath(r) }
 	return []route{
 		{get, keyPathPrefix + "*key", auth.Read, one, false, k.serveGet},
 		{put, keyPathPrefix + "*key", auth.Write, one, false, k.servePut},
@@ -106,7 +107,25 @@ func (n *Node) newRouter(routes []route) http.Handler {
 			router.HEAD(t.path, handle) // net/http leaves the body out
 		}
 	}
-	return rejectForeignRequests(newHostList(&n.config), router)
+	return rejectForeignRequests(newHostList(&n.config), withKeyShortcuts(router))
+}
+
+// withKeyShortcuts serves the most frequent routes without a search of router, which allocates the parameters. Their
+// handlers get none, and use keyFromPath.
+func withKeyShortcuts(router *httprouter.Router) http.Handler {
+	get, _, _ := router.Lookup(http.MethodGet, keyPathPrefix)
+	put, _, _ := router.Lookup(http.MethodPut, keyPathPrefix)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		hasKey := strings.HasPrefix(r.URL.Path, keyPathPrefix)
+		switch {
+		case hasKey && r.Method == http.MethodGet:
+			get(w, r, nil)
+		case hasKey && r.Method == http.MethodPut:
+			put(w, r, nil)
+		default:
+			router.ServeHTTP(w, r)
+		}
+	})
 }
 
 // serveOptions responds to OPTIONS. The router has already set the Allow header.

@@ -118,7 +118,7 @@ func (n *Node) serveSetAsideKeys(w http.ResponseWriter, r *http.Request, _ httpr
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	setNoStore(w.Header())
+	setNoStore(w)
 	_, _ = (&deadlineWriter{w, http.NewResponseController(w)}).Write(list) // the client notices a broken connection
 }
 

@@ -87,7 +87,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Trailer", backup.ErrorTrailer)
-	setNoStore(w.Header())
+	setNoStore(w)
 	err = writeSnapshot(ctx, w, header, &snapshot)
 	if errors.Is(err, errSnapshotOutdated) {
 		time.AfterFunc(snapshotRetryGrace, e.pauseTombstoneCollection())

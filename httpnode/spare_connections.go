@@ -19,8 +19,9 @@ const maxSpareConnections = 64
 // Only a request shows who has connected, so anyone gets one. But clients' requests are rejected, and a connection that
 // is not being served yields to a new one.
 type spareConnections struct {
-	limit int
-	count atomic.Int64 // len(conns)
+	limit     int
+	count     atomic.Int64 // len(conns)
+	everAdded atomic.Bool  // unlike count, it also covers the requests of a connection that has yielded
 
 	mu    sync.Mutex
 	conns []*spareConn // the least recently used first
@@ -56,6 +57,7 @@ func (s *spareConnections) add(socket net.Conn, refuse func(net.Conn)) *spareCon
 		}
 	}
 	c := &spareConn{socket: socket}
+	s.everAdded.Store(true)
 	s.appendLocked(c)
 	return c
 }
@@ -98,7 +100,10 @@ func (s *spareConnections) addRequests(c *spareConn, delta int) bool {
 // run after the authentication of peers.
 func (n *Node) restrictSpareConnections(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		conn := connOf(r)
+		var conn *limitedConn
+		if l := n.listener.Load(); l != nil && l.spares.everAdded.Load() { // connOf searches a chain of contexts
+			conn = connOf(r)
+		}
 		if conn == nil || conn.spare == nil || conn.spare.isPeer.Load() {
 			next.ServeHTTP(w, r)
 			return

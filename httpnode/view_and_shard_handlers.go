@@ -64,7 +64,7 @@ func (a *clientAPI) serveShardKeyCount(w http.ResponseWriter, r *http.Request, p
 func shardRequest(op wire.Op, params httprouter.Params) core.Request {
 	// An invalid shard ID becomes 0, which the state machine reports as a nonexistent shard. It is not rejected here,
 	// because before the cluster has bootstrapped the client should get the error that says so.
-	id, _ := shard.ParseID(keyFromPath(params))
+	id, _ := shard.ParseID(params[0].Value[1:])
 	return core.Request{Op: op, Shard: id}
 }
 
