@@ -24,6 +24,6 @@
 //	conn.go        connection states and the serving loop
 //	request.go     the parser, which decides whether a request is simple
 //	response.go    the ResponseWriter
-//	header.go      setting a header without an allocation
+//	header.go      response headers, without a map or an allocation
 //	disconnect.go  the request context, which is canceled when the client disconnects
 package fastpath
