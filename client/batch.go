@@ -26,7 +26,8 @@ func (s *Store) PutAll(ctx context.Context, values map[string]any, options ...Op
 		if w.returnsToOptions() {
 			w.markInvalid(key, "PutAll accepts neither Previous nor ReturnRevision; use Put or Write")
 		}
-		w.bulk, w.committed = w.idSource == randomIdempotencyKey, new(bool)
+		w.bulk = w.idSource == randomIdempotencyKey
+		w.committed = new(bool)
 		_, err := s.sendWrite(ctx, w)
 		if !*w.committed {
 			anyPlain.Store(true)

@@ -46,7 +46,8 @@ func (c *callState) takeDetour(ctx context.Context, refusedBy *node) bool {
 	}
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if o := c.store.readAtNode(limited, to, newSingleKeyRequest(http.MethodGet, c.request.key), c.roundTokens); o.err != nil || o.response.noQuorum {
+	read := newSingleKeyRequest(http.MethodGet, c.request.key)
+	if o := c.store.readAtNode(limited, to, read, c.roundTokens); o.err != nil || o.response.noQuorum {
 		c.session.markStranded()
 		return false
 	}

@@ -114,7 +114,8 @@ func (s *Store) fetchStatuses(nodes []*node, arrived func(*node, *clusterStatus)
 			defer cancel()
 			st, err := s.fetchAnyStatus(ctx, n)
 			found[i] = st
-			if s.nodes.recordLatency(n, err == nil, time.Since(begin)); st != nil {
+			s.nodes.recordLatency(n, err == nil, time.Since(begin))
+			if st != nil {
 				arrived(n, st)
 			}
 		})
@@ -184,7 +185,9 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 	}
 	if path == nodesPath && response.StatusCode < http.StatusInternalServerError {
 		s.nodes.recordFeatures(n, nodeFeatures{
-			window: max(0, time.Duration(st.Window*float64(time.Second))), oldRelease: st.Cluster != "" && st.Window == 0, hasStreams: st.MinRelease != "",
+			window:     max(0, time.Duration(st.Window*float64(time.Second))),
+			oldRelease: st.Cluster != "" && st.Window == 0,
+			hasStreams: st.MinRelease != "",
 		})
 	}
 	if st.Cluster == "" {

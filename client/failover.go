@@ -15,7 +15,8 @@ const maxConcurrentCalls = 256
 
 // callWithFailover sends r to the preferred node and fails over to the others until it has a result.
 func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse, error) {
-	sess, consistency := s.sessionOf(ctx), s.consistencyOf(ctx)
+	sess := s.sessionOf(ctx)
+	consistency := s.consistencyOf(ctx)
 	if err := consistency.validate(); err != nil {
 		return nil, &Error{Code: Invalid, Key: r.key, Reason: err.Error()}
 	}
@@ -44,7 +45,12 @@ func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse
 		}
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, &Error{Code: Unavailable, Key: r.key, Reason: "the call was canceled or timed out before it started: " + err.Error(), Cause: err}
+		return nil, &Error{
+			Code:   Unavailable,
+			Key:    r.key,
+			Reason: "the call was canceled or timed out before it started: " + err.Error(),
+			Cause:  err,
+		}
 	}
 	if r.isWrite() {
 		return (&writeCall{callState: &c}).run(ctx)
@@ -92,7 +98,8 @@ func (c *callState) mayRetry() bool { return c.session.skipsQueue || c.route.tak
 // startRound starts a new round, and chooses the tokens to send.
 func (c *callState) startRound(goal policy.Goal) {
 	c.route.startRound(goal)
-	if c.roundTokens = c.store.prefix.filterTokens(slices.Clone(c.tokens)); c.oneCluster {
+	c.roundTokens = c.store.prefix.filterTokens(slices.Clone(c.tokens))
+	if c.oneCluster {
 		c.roundTokens = tokensFromSameClusterAsFirst(c.roundTokens)
 	}
 }

@@ -227,7 +227,8 @@ func traceDialing(ctx context.Context) (context.Context, *atomic.Bool) {
 
 // roundTrip sends a request to n and decodes the response.
 func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string, tokens []string, headers ...[2]string) attemptOutcome {
-	traced, dialing := ctx, (*atomic.Bool)(nil)
+	traced := ctx
+	var dialing *atomic.Bool
 	if r.isWrite() {
 		traced, dialing = traceDialing(ctx)
 	}
@@ -248,10 +249,18 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		return attemptOutcome{node: n, sent: begin, err: failure}
 	}
 	s.nodes.markResponsive(n, response.Header)
-	resp := &nodeResponse{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After") != "", noQuorum: response.Header.Get(quorumHeader) == "none"}
+	resp := &nodeResponse{
+		status:     response.StatusCode,
+		retryAfter: response.Header.Get("Retry-After") != "",
+		noQuorum:   response.Header.Get(quorumHeader) == "none",
+	}
 	resp.Revision = Revision(response.Header.Get(revisionHeader))
 	if parseErr := resp.decode(text); parseErr != nil && resp.status < http.StatusBadRequest {
-		return attemptOutcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()}}
+		return attemptOutcome{
+			node: n,
+			sent: begin,
+			err:  &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()},
+		}
 	}
 	if !r.longPoll {
 		served := resp.status < http.StatusInternalServerError && resp.status != http.StatusTooManyRequests
@@ -271,7 +280,14 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		return attemptOutcome{node: n, response: resp}
 	}
 	resp.late = code == Unknown && s.clock.update(response.Header.Get(timeHeader))
-	failure := &Error{Code: code, Key: cmp.Or(r.key, string(resp.Key)), Node: n.baseURL, Reason: resp.errorReason(), Expires: resp.Expires, Value: string(resp.Value)}
+	failure := &Error{
+		Code:    code,
+		Key:     cmp.Or(r.key, string(resp.Key)),
+		Node:    n.baseURL,
+		Reason:  resp.errorReason(),
+		Expires: resp.Expires,
+		Value:   string(resp.Value),
+	}
 	return attemptOutcome{node: n, sent: begin, response: resp, err: failure}
 }
 

@@ -73,8 +73,10 @@ func (c *writeCall) recordUnknownOutcome(ctx context.Context, o *attemptOutcome)
 	if limit := o.sent.Add(o.window / 2); o.id != "" && (c.retryDeadline.IsZero() || limit.Before(c.retryDeadline)) {
 		c.retryDeadline = limit // half of the window is a margin for clock skew and for delays in the cluster
 	}
-	if c.maybeApplied = true; o.id == "" {
-		c.id, c.retryDeadline = "", time.Time{}
+	c.maybeApplied = true
+	if o.id == "" {
+		c.id = ""
+		c.retryDeadline = time.Time{}
 	}
 	if o.id == "" || o.singleReplica { // the cluster might not recognize an immediate retry as a duplicate
 		c.waitForEarlierAttempts(ctx)
@@ -114,7 +116,8 @@ func (c *writeCall) leaveSharedStream(o *attemptOutcome) bool {
 func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) bool {
 	needs := o.needs()
 	if needs == needsQuorum && o.id != "" && c.maybeApplied {
-		if c.missedQuorum = true; c.noQuorumSince.IsZero() {
+		c.missedQuorum = true
+		if c.noQuorumSince.IsZero() {
 			c.noQuorumSince = time.Now()
 		}
 	}

@@ -81,7 +81,8 @@ func newAcquisition(key string, holder any, ttl time.Duration, parts []Part) *wr
 	take := keyChange{key: key}.withOptions([]Option{TTL(ttl)})
 	take.Holder = take.encodeOrRecordError(marshalLossless, holder)
 	w := newWrite(append([]Part{take}, parts...))
-	if w.rejectCallerIdempotencyKey("acquiring a lease"); ttl <= 0 {
+	w.rejectCallerIdempotencyKey("acquiring a lease")
+	if ttl <= 0 {
 		w.markInvalid(key, fmt.Sprintf("the ttl of a lease must be positive, got %v", ttl))
 	}
 	return w

@@ -154,7 +154,9 @@ func (s *nodeSet) writeDeadline(n *node, upload time.Duration) string {
 // markResponsive marks n as responsive, records whether it lags and which leader it names, and estimates its clock
 // offset from the Date header.
 func (s *nodeSet) markResponsive(n *node, header http.Header) {
-	date, lagging, leader := header.Get("Date"), header.Get("Sequitur-Lagging") != "", header.Get(leaderHeader)
+	date := header.Get("Date")
+	lagging := header.Get("Sequitur-Lagging") != ""
+	leader := header.Get(leaderHeader)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.policy.Heard(&n.Endpoint, lagging, leader)
@@ -163,7 +165,8 @@ func (s *nodeSet) markResponsive(n *node, header http.Header) {
 		n.date, _ = http.ParseTime(date) // zero on an error
 	}
 	if !n.date.IsZero() {
-		n.clockOffset, n.clockKnown = time.Until(n.date), true
+		n.clockOffset = time.Until(n.date)
+		n.clockKnown = true
 	}
 }
 
@@ -206,7 +209,8 @@ func (s *nodeSet) isProbedAndResponsive(n *node) bool {
 func (s *nodeSet) recordFeatures(n *node, features nodeFeatures) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n.probed, n.features = true, features
+	n.probed = true
+	n.features = features
 }
 
 // featuresOf returns the features that n has reported.

@@ -35,7 +35,8 @@ type readCall struct {
 }
 
 func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
-	c.outcomes, c.done = make(chan attemptOutcome), make(chan struct{})
+	c.outcomes = make(chan attemptOutcome)
+	c.done = make(chan struct{})
 	switch c.hedgeDelay = c.store.nodes.hedgeDelay(); {
 	case c.request.longPoll:
 		c.hedgeDelay = longPollHedgeDelay
@@ -291,7 +292,8 @@ func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *
 		// Its token stays out of the session for now, because it may cover writes that the other nodes cannot get.
 		c.route.Goal = policy.Fresher
 		if c.lastResort == nil {
-			c.lastResort, c.lastResortAt = o, time.After(lastResortDelay)
+			c.lastResort = o
+			c.lastResortAt = time.After(lastResortDelay)
 		}
 	case o.err.Code == codeDropMetadata:
 		c.lastErr = o.err

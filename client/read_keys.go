@@ -61,8 +61,10 @@ func (s *Store) sendRead(ctx context.Context, r request, keys []string) (*nodeRe
 		post.method, post.path = http.MethodPost, readPath
 		post.body = encodeKeyList(keys)
 		a, err := s.callWithFailover(ctx, &post)
+		mayBeOldNode := err != nil && a != nil &&
+			slices.Contains([]int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusForbidden}, a.status)
 		switch {
-		case err == nil || a == nil || !slices.Contains([]int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusForbidden}, a.status):
+		case !mayBeOldNode:
 			return a, err
 		case len(query) > maxQueryBytes && a.status == http.StatusForbidden:
 			return nil, err

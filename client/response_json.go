@@ -42,7 +42,8 @@ func (a *nodeResponse) setCommonField(name, value []byte) (ok bool) {
 	case "message", "replaced":
 		ok = true
 	case "value":
-		a.Value, ok = slices.Clip(value), len(bytes.TrimSpace(value)) == len(value)
+		a.Value = slices.Clip(value)
+		ok = len(bytes.TrimSpace(value)) == len(value)
 	case "doesExist":
 		a.Exists, ok = decodeBool(value)
 	case "committed":

@@ -67,15 +67,24 @@ type Store struct {
 // invalid.
 func New(config Config) (*Store, error) {
 	s := &Store{
-		header: http.Header{"Content-Type": {"application/json"}}, timeout: cmp.Or(config.Patience, 30*time.Second), defaultSession: new(session),
-		inFlight: make(chan struct{}, maxConcurrentCalls), consistency: cmp.Or(config.Consistency, Default), onFallback: config.OnFallback,
-		transport: config.Transport, identity: newClusterIdentity(),
+		header:         http.Header{"Content-Type": {"application/json"}},
+		timeout:        cmp.Or(config.Patience, 30*time.Second),
+		defaultSession: new(session),
+		inFlight:       make(chan struct{}, maxConcurrentCalls),
+		consistency:    cmp.Or(config.Consistency, Default),
+		onFallback:     config.OnFallback,
+		transport:      config.Transport,
+		identity:       newClusterIdentity(),
 	}
 	if config.Transport == nil {
 		protocols := new(http.Protocols)
 		protocols.SetHTTP1(true) // canceling a request closes its connection; HTTP/2 would keep using a dead one
 		s.ownTransport = inlinehttp.New(&http.Transport{
-			Protocols: protocols, TLSClientConfig: config.TLS, MaxIdleConnsPerHost: maxConcurrentCalls, IdleConnTimeout: time.Minute, Proxy: http.ProxyFromEnvironment,
+			Protocols:           protocols,
+			TLSClientConfig:     config.TLS,
+			MaxIdleConnsPerHost: maxConcurrentCalls,
+			IdleConnTimeout:     time.Minute,
+			Proxy:               http.ProxyFromEnvironment,
 		})
 		s.transport = s.ownTransport
 	}

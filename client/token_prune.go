@@ -46,7 +46,8 @@ func decodeToken(token string) []tokenComponent {
 	if r.Close() != nil {
 		return nil
 	}
-	components := append(make([]tokenComponent, 0, 2+len(c.Vector)), tokenComponent{epochComponentID, c.Epoch}, tokenComponent{clockComponentID, uint64(c.Clock)})
+	components := make([]tokenComponent, 0, 2+len(c.Vector))
+	components = append(components, tokenComponent{epochComponentID, c.Epoch}, tokenComponent{clockComponentID, uint64(c.Clock)})
 	for _, dot := range c.Vector {
 		components = append(components, tokenComponent{int64(dot.Replica), dot.Seq})
 	}

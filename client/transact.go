@@ -19,7 +19,9 @@ import (
 //
 // The parts may also change other keys and place conditions on them. If such a condition or a bound fails, Transact
 // fails with [NotMet].
-func (s *Store) Transact(ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error)) (map[string]Result, error) {
+func (s *Store) Transact(
+	ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error),
+) (map[string]Result, error) {
 	read, current, err := s.read(ctx, keys, false)
 	for pause := time.Millisecond; err == nil; pause = min(2*pause, policy.MinBackoff) {
 		unchanged := make(map[string]keyChange, len(keys)) // built first, because decide may modify read
@@ -32,7 +34,8 @@ func (s *Store) Transact(ctx context.Context, keys []string, decide func(read ma
 				return nil, refusal
 			}
 			read, current, err = s.read(ctx, keys, true)
-			if err == nil && !slices.ContainsFunc(keys, func(key string) bool { return checkIfUnchanged(key, read).condition != unchanged[key].condition }) {
+			hasChanged := func(key string) bool { return checkIfUnchanged(key, read).condition != unchanged[key].condition }
+			if err == nil && !slices.ContainsFunc(keys, hasChanged) {
 				return nil, refusal
 			}
 			continue

@@ -27,7 +27,8 @@ import (
 // value, read with the setting [Strong].
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
 	template := newSingleKeyWrite(newPutChange(key, nil), options)
-	if template.rejectCallerIdempotencyKey("Update"); template.changes[0].condition[0] != "" {
+	template.rejectCallerIdempotencyKey("Update")
+	if template.changes[0].condition[0] != "" {
 		template.markInvalid(key, "Update sets its own condition; use IfAbsent, IfExists and IfMatch with Put or Delete instead")
 	}
 	if template.changes[0].previousInto != nil {
@@ -39,7 +40,8 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 	options = slices.Clip(options)
 	a, err := s.get(ctx, key, false)
 	for rejected := false; err == nil; { // a rejected write returns the committed value
-		old, when := a.Value, conditionIfUnchanged(a.Value, a.Exists)
+		old := a.Value
+		when := conditionIfUnchanged(a.Value, a.Exists)
 		value, changeErr := change(bytes.Clone(old))
 		if changeErr != nil {
 			if rejected || a.Committed || !s.verifiesRefusals(ctx) {
@@ -50,7 +52,8 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 			}
 			continue
 		}
-		next, readOnly := newPutChange(key, value), false
+		next := newPutChange(key, value)
+		readOnly := false
 		switch raw, isRaw := value.(json.RawMessage); {
 		case value == nil, isRaw && raw == nil:
 			next = newDeleteChange(key)
@@ -58,14 +61,17 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 			// The new value equals the old one, and writing it again would remove its expiry time. Send the write with
 			// a condition that is always false instead: nothing is written, and the response still contains the
 			// committed value.
-			when, readOnly = IfMatch(etagOf(nil)), true
+			when = IfMatch(etagOf(nil))
+			readOnly = true
 		}
 		w := newSingleKeyWrite(next, append(options, when))
 		a, err = s.sendWrite(ctx, w)
 		if failed, _ := keyOfFailedCondition(err); failed != key || !w.changes[0].failedOnCondition(a) {
 			return err
 		}
-		if err, rejected = nil, true; readOnly && bytes.Equal(a.Value, old) {
+		err = nil
+		rejected = true
+		if readOnly && bytes.Equal(a.Value, old) {
 			break
 		}
 	}
@@ -87,7 +93,8 @@ func equalJSON(a, b any) bool {
 	for i, value := range []any{a, b} {
 		text, err := marshalValue(value)
 		decoder := json.NewDecoder(bytes.NewReader(text))
-		if decoder.UseNumber(); err != nil || decoder.Decode(&trees[i]) != nil {
+		decoder.UseNumber()
+		if err != nil || decoder.Decode(&trees[i]) != nil {
 			return false
 		}
 		if text[0] == '"' {

@@ -56,7 +56,8 @@ func (s *pendingStep) add(e *watchEvent) {
 func (s Step) entriesAfterChanges() []Entry {
 	left := make(map[string]Entry, len(s.Changes))
 	for _, c := range s.Changes {
-		if left[c.Key] = c.Entry; c.Deleted {
+		left[c.Key] = c.Entry
+		if c.Deleted {
 			delete(left, c.Key)
 		}
 	}

@@ -63,7 +63,8 @@ func (w *watchIteration) openPath(ctx, limit context.Context, n *node, path stri
 }
 
 func (w *watchIteration) requestFirstEvent(s *eventStream, path string) *Error {
-	ctx, n := s.ctx, s.node
+	ctx := s.ctx
+	n := s.node
 	seen, failure := w.tokensForHeader(ctx, n)
 	if failure != nil {
 		return failure

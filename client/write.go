@@ -174,7 +174,8 @@ func (s *Store) validateAndSend(ctx context.Context, w *writeBuilder) (*nodeResp
 	if len(resp.Results) != len(w.changes) {
 		return nil, &Error{Code: Unknown, Reason: "the response is not from a Sequitur node: it does not have one result per change"}
 	}
-	resp.Exists, resp.Value = resp.Results[0].Existed, resp.Results[0].Value
+	resp.Exists = resp.Results[0].Existed
+	resp.Value = resp.Results[0].Value
 	return resp, nil
 }
 
@@ -197,8 +198,14 @@ func keyOfFailedCondition(err error) (key string, failed bool) {
 func (w *writeBuilder) buildRequest() *request {
 	first := &w.changes[0]
 	r := newSingleKeyRequest(http.MethodPost, first.key)
-	r.replicas, r.repeatable, r.idSource, r.id = w.replicas, w.repeatable, w.idSource, w.id
-	r.requireQuorum, r.bulk, r.committed, r.severalKeys = w.requireQuorum, w.bulk, w.committed, len(w.changes) > 1
+	r.replicas = w.replicas
+	r.repeatable = w.repeatable
+	r.idSource = w.idSource
+	r.id = w.id
+	r.requireQuorum = w.requireQuorum
+	r.bulk = w.bulk
+	r.committed = w.committed
+	r.severalKeys = len(w.changes) > 1
 	r.acquires = w.changes[0].Holder != nil
 	r.recordSlot = shard.SlotOf(slices.MinFunc(w.changes, func(a, b keyChange) int { return strings.Compare(a.key, b.key) }).key)
 	r.homeSlot = shard.SlotOf(slices.MinFunc(w.changes, compareCountersFirst).key)
@@ -212,7 +219,8 @@ func (w *writeBuilder) buildRequest() *request {
 			changes[i] = w.changes[i].toTransactionChange()
 			r.revisions = r.revisions || w.changes[i].revisionInto != nil
 		}
-		r.path, r.key = listPath, ""
+		r.path = listPath
+		r.key = ""
 		r.body, _ = marshalUnescaped(map[string]any{"changes": changes}) // cannot fail: the values are already JSON
 		return r
 	}
@@ -220,7 +228,8 @@ func (w *writeBuilder) buildRequest() *request {
 	case first.Delete:
 		r.method = http.MethodDelete
 	case first.Value != nil && first.TTL == "": // fast path for the most common write: skip re-encoding the value
-		r.method, r.body = http.MethodPut, slices.Concat([]byte(`{"value":`), first.Value, []byte("}"))
+		r.method = http.MethodPut
+		r.body = slices.Concat([]byte(`{"value":`), first.Value, []byte("}"))
 	case first.Value != nil:
 		r.method = http.MethodPut
 		fallthrough

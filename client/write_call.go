@@ -102,9 +102,12 @@ func (c *writeCall) prefersCommand() bool {
 // attemptAtNode sends the write to the node n once, and returns the outcome. Only the outcome shows whether the write
 // was sent, so it always waits for one.
 func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
-	s, r, tokens := c.store, c.request, c.roundTokens
+	s := c.store
+	r := c.request
+	tokens := c.roundTokens
 	if countTokensWithinByteLimit(tokens, maxHeaderTokenBytes) < len(tokens) {
-		r, tokens = r.withTokensInBody(tokens), nil
+		r = r.withTokensInBody(tokens)
+		tokens = nil
 	}
 	if !c.retryDeadline.IsZero() {
 		var cancel context.CancelFunc
@@ -155,7 +158,8 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	defer s.supervise(ctx, wait, abort).Stop()
 	o := s.roundTrip(ctx, n, r, attempt.pathWithQuery(r.path, s.nodes.writeDeadline(n, attempt.upload)), tokens, headers...)
 	s.uploads.record(len(r.body), time.Since(begin), o.err == nil)
-	o.writeAttempt, c.leftSlow = attempt, c.leftSlow || errors.Is(context.Cause(ctx), errSlowNode)
+	o.writeAttempt = attempt
+	c.leftSlow = c.leftSlow || errors.Is(context.Cause(ctx), errSlowNode)
 	return o
 }
 
@@ -178,10 +182,12 @@ func (c *writeCall) mayLeaveSlowNode(a *writeAttempt) bool {
 
 // handleOutcome processes the result of sending the write to one node, and reports whether the call is done.
 func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
-	if c.acceptToken(o); o.probe && (o.err == nil || o.err.Code == NotMet) { // there is a quorum
+	c.acceptToken(o)
+	if o.probe && (o.err == nil || o.err.Code == NotMet) { // there is a quorum
 		return nil, true, c.unknownOutcomeError(ctx, "")
 	}
-	if c.recordPlainAttempt(o); o.err == nil {
+	c.recordPlainAttempt(o)
+	if o.err == nil {
 		return o.response, true, nil
 	}
 	if !c.maybeApplied && (o.response != nil || o.err.Code == Unknown || !c.refused) {

@@ -212,11 +212,14 @@ func (c *keyChange) invalidReason() string {
 // addToWrite adds the change to w. It merges changes to the same key, because the cluster accepts only one change per
 // key.
 func (c keyChange) addToWrite(w *writeBuilder) {
-	if w.err = cmp.Or(w.err, c.err); c.invalidReason() != "" {
+	w.err = cmp.Or(w.err, c.err)
+	if c.invalidReason() != "" {
 		w.markInvalid(c.key, c.invalidReason())
 	}
 	if c.Delete {
-		c.TTL, c.KeepTTL = "", false // a deletion has no TTL, but Update passes the same options to puts and deletions
+		// A deletion has no TTL, but Update passes the same options to puts and deletions.
+		c.TTL = ""
+		c.KeepTTL = false
 	}
 	other := w.changeForKey(c.key)
 	switch {
@@ -236,8 +239,10 @@ func (c keyChange) addToWrite(w *writeBuilder) {
 	other.revisionInto = cmp.Or(c.revisionInto, other.revisionInto)
 	condition, lease := cmp.Or(c.condition, other.condition), cmp.Or(c.lease, other.lease)
 	if other.modifiesKey() {
-		other.Insert, other.Remove = concatElements(other.Insert, c.Insert), concatElements(other.Remove, c.Remove)
-		other.TTL, other.Refresh = cmp.Or(other.TTL, c.TTL), other.Refresh || c.Refresh
+		other.Insert = concatElements(other.Insert, c.Insert)
+		other.Remove = concatElements(other.Remove, c.Remove)
+		other.TTL = cmp.Or(other.TTL, c.TTL)
+		other.Refresh = other.Refresh || c.Refresh
 	} else {
 		*other = c
 	}
