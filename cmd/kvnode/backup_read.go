@@ -81,12 +81,20 @@ func readBackup(ctx context.Context, env environment, path string, sink entrySin
 		e, err := reader.NextWithRecords()
 		restarted := errors.Is(err, backup.ErrRestarted)
 		newest = max(newest, e.Time)
-		if e.TTL != 0 && e.Time.EndsMillisecond() { // core.BackupEntry.SetExpiry has lowered it, by more than a second only if the clock was ahead
+		if e.TTL != 0 && e.Time.EndsMillisecond() {
+			// core.BackupEntry.SetExpiry has lowered the time, by more than a second only if the clock was ahead.
 			newest = max(newest, max(e.Time, hlc.Time(reader.Header.Clock))+hlc.At(1000))
 		}
 		switch {
 		case errors.Is(err, io.EOF):
-			return &backupFileReport{File: path, Bytes: read.bytes, Header: reader.Header, Summary: reader.Summary, newest: newest, checksum: reader.Checksum()}, nil
+			return &backupFileReport{
+				File:     path,
+				Bytes:    read.bytes,
+				Header:   reader.Header,
+				Summary:  reader.Summary,
+				newest:   newest,
+				checksum: reader.Checksum(),
+			}, nil
 		case err != nil && !restarted:
 			return nil, fmt.Errorf("%s: %w", path, err)
 		case ctx.Err() != nil:

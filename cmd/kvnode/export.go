@@ -100,7 +100,13 @@ func newExportRequest(settings settingSource, env environment, addressOrURL, pre
 	if err != nil {
 		return nil, err
 	}
-	request := &snapshotRequest{env: env, web: web, nodes: []string{url}, prefix: prefix, fallback: "run export with the kvnode program of that release"}
+	request := &snapshotRequest{
+		env:      env,
+		web:      web,
+		nodes:    []string{url},
+		prefix:   prefix,
+		fallback: "run export with the kvnode program of that release",
+	}
 	if consistency == client.Strong {
 		request.ifStale = "pass --consistency default"
 	}
@@ -124,11 +130,13 @@ func (exp *exporter) run(ctx context.Context, w io.Writer) error {
 	if err := exp.source(ctx, selectingSink{s, &exp.selection}); err != nil {
 		return fmt.Errorf("no keys were exported: %w", err)
 	}
-	progress, terminal := env, isTerminal(w)
+	progress := env
+	terminal := isTerminal(w)
 	if terminal { // a bar would overwrite the keys
 		progress.stderr = io.Discard
 	}
-	out, keys := bufio.NewWriterSize(w, 64<<10), 0
+	out := bufio.NewWriterSize(w, 64<<10)
+	keys := 0
 	expired := 0
 	err := s.writeKeys(ctx, progress, func(e *core.BackupEntry) error {
 		entry := httpnode.Entry{Key: e.Key, Value: e.Value}

@@ -90,7 +90,8 @@ A line that is imported again overwrites any write of its key in between.`,
 				return err
 			}
 			defer writer.store.Close()
-			name, file := "standard input", cmd.InOrStdin()
+			name := "standard input"
+			file := cmd.InOrStdin()
 			if args[1] != "-" {
 				name = args[1]
 				opened, err := os.Open(name)
@@ -368,7 +369,8 @@ func (imp *importer) skipLine(line uint64, reason string) { imp.skipLines(line, 
 
 func (imp *importer) skipLines(first, last uint64, reason string) {
 	imp.skipped += last - first + 1
-	if imp.problems++; imp.problems <= maxReportedLines {
+	imp.problems++
+	if imp.problems <= maxReportedLines {
 		where := fmt.Sprintf("line %d", first)
 		if last > first {
 			where = fmt.Sprintf("lines %d to %d", first, last)

@@ -31,7 +31,9 @@ type importClient struct {
 }
 
 // newImportClient returns a client for the cluster of the node at url. It prints warnings to stderr.
-func newImportClient(web *http.Client, url string, consistency client.Consistency, timeout time.Duration, stderr io.Writer) (*importClient, error) {
+func newImportClient(
+	web *http.Client, url string, consistency client.Consistency, timeout time.Duration, stderr io.Writer,
+) (*importClient, error) {
 	var warned sync.Once
 	store, err := client.New(client.Config{
 		Nodes:       []string{url},

@@ -125,7 +125,13 @@ func (k *keyClient) connect(ctx context.Context, settings settingSource) (state 
 	}
 	k.web = web
 	k.nodeURL = responding[0]
-	k.store, err = client.New(client.Config{Nodes: responding, Transport: web.Transport, Patience: k.timeout, Consistency: k.consistency, OnFallback: k.warnOfFallback})
+	k.store, err = client.New(client.Config{
+		Nodes:       responding,
+		Transport:   web.Transport,
+		Patience:    k.timeout,
+		Consistency: k.consistency,
+		OnFallback:  k.warnOfFallback,
+	})
 	return state, err
 }
 
@@ -206,7 +212,8 @@ func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []st
 		case r.err != nil:
 			err = errors.Join(err, r.err)
 		case responding == nil:
-			cluster, responding = r.cluster, []string{r.url}
+			cluster = r.cluster
+			responding = []string{r.url}
 			time.AfterFunc(slowEndpointWait, cancel)
 		case r.cluster != cluster:
 			return 0, nil, usagef("the endpoints %s and %s belong to different clusters", responding[0], r.url)

@@ -23,7 +23,8 @@ func checkKeyArgument(cmd *cobra.Command, args []string, mayBeEmpty bool) error 
 func missingKeyError(key string) error { return fmt.Errorf("the key %.100q does not exist", key) }
 
 func newGetCommand(env environment) *cobra.Command {
-	k, prefix := &keyClient{env: env}, false
+	k := &keyClient{env: env}
+	prefix := false
 	var keys client.Listing
 	var output string
 	command := k.newKeyCommand(&cobra.Command{
@@ -53,7 +54,8 @@ With --prefix, get reads the keys page by page. Use kvnode export for a consiste
 			return checkKeyArgument(cmd, args, prefix)
 		},
 	}, func(ctx context.Context, args []string) error {
-		if k.verbatim = k.valueOnly && !isTerminal(env.stdout); prefix {
+		k.verbatim = k.valueOnly && !isTerminal(env.stdout)
+		if prefix {
 			keys.Prefix = args[0]
 			return k.list(ctx, keys)
 		}

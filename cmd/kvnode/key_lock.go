@@ -167,7 +167,10 @@ func (l *lockCommand) supervise(lease *client.Lease, args []string, signals <-ch
 		return err
 	}
 	child := exec.Command(args[0], args[1:]...)
-	child.Stdin, child.Stdout, child.Stderr, child.WaitDelay = os.Stdin, l.env.stdout, l.env.stderr, time.Second
+	child.Stdin = os.Stdin
+	child.Stdout = l.env.stdout
+	child.Stderr = l.env.stderr
+	child.WaitDelay = time.Second
 	child.Env = append(os.Environ(), "FENCING_TOKEN="+strconv.FormatInt(lease.FencingToken(), 10),
 		envVarName(consistencyFlag)+"="+string(cmp.Or(l.consistency, client.Strong)))
 	interactive := isTerminal(os.Stdin) // only the foreground process group can read from a terminal
@@ -179,7 +182,14 @@ func (l *lockCommand) supervise(lease *client.Lease, args []string, signals <-ch
 	if err != nil {
 		return startError(err)
 	}
-	s := &supervisor{tree: tree, signals: signals, suspended: suspended, interactive: interactive, killAfter: l.killAfter, stderr: l.env.stderr}
+	s := &supervisor{
+		tree:        tree,
+		signals:     signals,
+		suspended:   suspended,
+		interactive: interactive,
+		killAfter:   l.killAfter,
+		stderr:      l.env.stderr,
+	}
 	return s.run(lease.Context())
 }
 

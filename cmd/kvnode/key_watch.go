@@ -101,7 +101,8 @@ func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, arg
 		}
 	})
 	defer startTimer.Stop()
-	known, show := watchedKeys{}, w.initial
+	known := watchedKeys{}
+	show := w.initial
 	for next, err := range watcher.Steps(running) {
 		if err != nil {
 			return err

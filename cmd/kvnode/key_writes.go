@@ -213,7 +213,8 @@ batches, so a key that is written in the meantime may remain.`,
 			return err
 		},
 	}, func(ctx context.Context, args []string) (err error) {
-		deleted, existed := 0, false
+		deleted := 0
+		existed := false
 		if prefix {
 			deleted, err = k.store.DeletePrefix(ctx, args[0])
 		} else if existed, err = k.store.Delete(ctx, args[0], result.options(condition.given)...); existed {
@@ -238,7 +239,8 @@ batches, so a key that is written in the meantime may remain.`,
 }
 
 func newAddCommand(env environment) *cobra.Command {
-	k, amount := &keyClient{env: env}, int64(1)
+	k := &keyClient{env: env}
+	amount := int64(1)
 	var condition conditionFlags
 	var result writeResult
 	var least, most int64
@@ -255,7 +257,9 @@ amount. If the sum would be outside --min and --max, nothing is written, and the
 			if len(args) == 2 {
 				amount, err = strconv.ParseInt(args[1], 10, 64)
 			}
-			switch hasMin, hasMax = cmd.Flags().Changed("min"), cmd.Flags().Changed("max"); {
+			hasMin = cmd.Flags().Changed("min")
+			hasMax = cmd.Flags().Changed("max")
+			switch {
 			case len(args) < 1 || len(args) > 2:
 				return usagef("add requires a key and at most one amount; got %s", words.Counted(len(args), "argument"))
 			case err != nil:

@@ -124,7 +124,9 @@ func (nc *nodeClient) parseNodeURL(addressOrURL string) (string, error) {
 		return nc.baseURL(addressOrURL), checkAddress(addressOrURL, addressOrURL)
 	}
 	u, err := url.Parse(addressOrURL)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+	isBaseURL := isHTTP && strings.Trim(u.Path, "/") == "" && u.RawQuery == "" && u.Fragment == "" && u.User == nil
+	if !isBaseURL {
 		return "", usagef("%q is not a node URL; http://host:port is expected", addressOrURL)
 	}
 	if u.Scheme == "http" && nc.tlsConfig != nil { // the secret would be sent in the clear

@@ -61,7 +61,8 @@ func (t *processTree) scan() []processInfo {
 }
 
 func (t *processTree) scanOnce() (running []processInfo) {
-	self, root := os.Getpid(), t.command.Process.Pid
+	self := os.Getpid()
+	root := t.command.Process.Pid
 	children := map[int][]processInfo{}
 	var found []processInfo
 	for _, p := range listProcesses() {

@@ -181,7 +181,9 @@ func (s settingSource) restoreTarget() (dir string, memory uint64, err error) {
 
 // restoreToDir writes the contents of the backup files to the data directory dir. It validates all but standard input
 // before it writes anything. memory is the limit of the node that will start there, or 0 if that is unknown.
-func restoreToDir(ctx context.Context, env environment, files []string, part restorePart, dir string, memory uint64) (*restoreReport, error) {
+func restoreToDir(
+	ctx context.Context, env environment, files []string, part restorePart, dir string, memory uint64,
+) (*restoreReport, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, usageError{err}

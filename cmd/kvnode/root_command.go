@@ -53,9 +53,24 @@ separate process with its own data directory, which you can kill and restart.`,
 	flags.BoolVar(&version, "version", false, "print the version")
 	flags.IntVar(&local.nodes, "local", 0, "run a cluster of `N` nodes on 127.0.0.1: in this process, or one process each with --data-dir")
 	flags.IntVar(&local.port, "port", 8081, "`PORT` of the first node; the others use the following ports")
-	root.AddCommand(newVersionCommand(env), newHealthcheckCommand(env), newStatusCommand(env), newDemoCommand(env), newBackupCommand(env), newRestoreCommand(env),
-		newRecoverCommand(env), newVerifyCommand(env), newMemberCommand(env), newShardCommand(env), newSetAsideCommand(env),
-		newExportCommand(env), newImportCommand(env), newClientCommand(env), newCertsCommand(env), hideUnderDeprecatedName(newCertsCommand(env), "doors"))
+	root.AddCommand(
+		newVersionCommand(env),
+		newHealthcheckCommand(env),
+		newStatusCommand(env),
+		newDemoCommand(env),
+		newBackupCommand(env),
+		newRestoreCommand(env),
+		newRecoverCommand(env),
+		newVerifyCommand(env),
+		newMemberCommand(env),
+		newShardCommand(env),
+		newSetAsideCommand(env),
+		newExportCommand(env),
+		newImportCommand(env),
+		newClientCommand(env),
+		newCertsCommand(env),
+		hideUnderDeprecatedName(newCertsCommand(env), "doors"),
+	)
 	root.AddCommand(newGetCommand(env), newPutCommand(env), newDeleteCommand(env), newListCommand(env), newWatchCommand(env),
 		newAddCommand(env), newTouchCommand(env), newLockCommand(env), newUsageCommand(env))
 	groupFlagsInHelp(root)

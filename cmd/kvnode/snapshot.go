@@ -45,7 +45,8 @@ func isTemporaryStatus(status int) bool {
 // download passes the snapshot to sink as it arrives. After a temporary failure it starts over.
 func (r *snapshotRequest) download(ctx context.Context, sink entrySink) error {
 	defer r.web.CloseIdleConnections()
-	deadline, reported := time.Now().Add(snapshotRetryTimeout), map[string]string{} // the last message about each node
+	deadline := time.Now().Add(snapshotRetryTimeout)
+	reported := map[string]string{} // the last message about each node
 	for attempt := 1; ; attempt++ {
 		node := r.nodes[(attempt-1)%len(r.nodes)]
 		err := r.downloadOnce(ctx, node, sink)
@@ -133,7 +134,8 @@ func (r *snapshotRequest) readStream(body io.Reader, sink entrySink) error {
 			bar.increment()
 		}
 	}
-	if bar.finish(); !errors.Is(err, io.EOF) {
+	bar.finish()
+	if !errors.Is(err, io.EOF) {
 		return err
 	}
 	warnIfStale(r.env, reader.Header)

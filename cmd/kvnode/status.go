@@ -145,15 +145,32 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 		return nil, err
 	}
 	report := &clusterStatus{
-		Serving: first.Serving, Obstacle: first.Obstacle, Cluster: first.Cluster, Epoch: first.Epoch,
-		Shards: first.Shards, Volatile: first.Volatile, Leader: first.Leader, Voters: first.Voters, Reshard: first.Reshard,
-		Nodes: make([]nodeStatus, len(first.Members)), PlacementRisks: first.PlacementRisks, PlacementAdvice: first.PlacementAdvice, client: nc,
+		Serving:         first.Serving,
+		Obstacle:        first.Obstacle,
+		Cluster:         first.Cluster,
+		Epoch:           first.Epoch,
+		Shards:          first.Shards,
+		Volatile:        first.Volatile,
+		Leader:          first.Leader,
+		Voters:          first.Voters,
+		Reshard:         first.Reshard,
+		Nodes:           make([]nodeStatus, len(first.Members)),
+		PlacementRisks:  first.PlacementRisks,
+		PlacementAdvice: first.PlacementAdvice,
+		client:          nc,
 	}
 	report.Replicas = first.ReplicaCount
 	var fetching sync.WaitGroup
 	for i, member := range first.Members {
 		node := &report.Nodes[i]
-		*node = nodeStatus{Address: member.Address, Shard: member.Shard, State: member.State, Up: member.Up, Silent: member.Silent, Release: member.Release}
+		*node = nodeStatus{
+			Address: member.Address,
+			Shard:   member.Shard,
+			State:   member.State,
+			Up:      member.Up,
+			Silent:  member.Silent,
+			Release: member.Release,
+		}
 		node.Zone, node.Region = member.Zone, member.Region
 		node.Draining = member.Draining
 		node.Host = member.PhysicalHost
@@ -180,7 +197,8 @@ func (s *clusterStatus) aggregateNodeReports() {
 	for i := range s.Nodes {
 		if status := s.Nodes[i].Status; status != nil {
 			if s.MinRelease == "" {
-				s.MinRelease, s.UpgradeWaitsFor = status.MinRelease, status.UpgradeWaitsFor
+				s.MinRelease = status.MinRelease
+				s.UpgradeWaitsFor = status.UpgradeWaitsFor
 			}
 			if status.LastBackup.After(s.LastBackup) {
 				s.LastBackup = status.LastBackup

@@ -37,7 +37,8 @@ func problemSubject(observer string, p httpnode.ProblemStatus) [3]string {
 // mergeProblems returns the problems that the nodes report, each once. Of several reports it keeps the most severe one
 // for a link, the owner's for a disk, and otherwise the first.
 func mergeProblems(nodes []nodeStatus) []clusterProblem {
-	merged, index := []clusterProblem{}, map[[3]string]int{}
+	merged := []clusterProblem{}
+	index := map[[3]string]int{}
 	for _, n := range nodes {
 		if n.Status == nil {
 			continue
@@ -46,7 +47,8 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 			subject := problemSubject(n.Address, p)
 			switch at, known := index[subject]; {
 			case !known:
-				index[subject], merged = len(merged), append(merged, clusterProblem{p, []string{n.Address}})
+				index[subject] = len(merged)
+				merged = append(merged, clusterProblem{p, []string{n.Address}})
 			case p.Member == n.Address || linkSeverity[p.Kind] > linkSeverity[merged[at].Kind]:
 				merged[at] = clusterProblem{p, slices.Insert(merged[at].Observers, 0, n.Address)}
 			default:

@@ -132,11 +132,15 @@ func verifyCluster(ctx context.Context, status *clusterStatus, progress io.Write
 	if err != nil {
 		return nil, err
 	}
-	nc, printed, obstructed := status.client, -1, map[string]bool{}
+	nc := status.client
+	printed := -1
+	obstructed := map[string]bool{}
 	client := nc.newHTTPClient(new(http.Transport))
 	defer client.CloseIdleConnections()
+	idleRounds := 0
+	printedAt := time.Now()
 	// A node's repairs make its siblings compare again, so one round of polls can miss work.
-	for method, idleRounds, printedAt := http.MethodPost, 0, time.Now(); ; method = http.MethodGet {
+	for method := http.MethodPost; ; method = http.MethodGet {
 		var polls sync.WaitGroup
 		for _, n := range nodes {
 			polls.Go(func() { n.poll(ctx, client, method, nc.baseURL(n.Address), obstructed) })
@@ -144,7 +148,9 @@ func verifyCluster(ctx context.Context, status *clusterStatus, progress io.Write
 		polls.Wait()
 		slots, left := 0, 0
 		for _, n := range nodes {
-			slots, left, obstructed[n.Address] = slots+n.slots, left+n.left, n.hasObstacle
+			slots += n.slots
+			left += n.left
+			obstructed[n.Address] = n.hasObstacle
 		}
 		idleRounds++
 		if left > 0 || slices.ContainsFunc(nodes, func(n *nodeVerification) bool { return n.Disk.checking }) {
@@ -152,8 +158,10 @@ func verifyCluster(ctx context.Context, status *clusterStatus, progress io.Write
 		} else if idleRounds == 2 {
 			return slices.DeleteFunc(nodes, (*nodeVerification).isOmitted), nil
 		}
-		if percent := 100 * (slots - left) / max(1, slots); left > 0 && percent != printed && time.Since(printedAt) >= verifyProgressInterval {
-			printed, printedAt = percent, time.Now()
+		percent := 100 * (slots - left) / max(1, slots)
+		if left > 0 && percent != printed && time.Since(printedAt) >= verifyProgressInterval {
+			printed = percent
+			printedAt = time.Now()
 			fmt.Fprintf(progress, "compared %d %% of the data\n", percent)
 		}
 		select {
@@ -183,7 +191,10 @@ func (n *nodeVerification) poll(ctx context.Context, client *http.Client, method
 		err = n.update(s, method == http.MethodPost, obstructed)
 	}
 	if err != nil {
-		n.Error, n.failed, n.slots, n.left = err.Error(), true, 0, 0
+		n.Error = err.Error()
+		n.failed = true
+		n.slots = 0
+		n.left = 0
 	}
 }
 
@@ -284,14 +295,16 @@ func (r *repairedKeys) describe(text *strings.Builder, label string) {
 
 // verificationError returns the reason why kvnode verify does not exit with 0, or nil.
 func verificationError(nodes []*nodeVerification) error {
-	incomplete, repairs := 0, uint64(0)
+	incomplete := 0
+	repairs := uint64(0)
 	var failedDisks, repairedFiles int
 	for _, n := range nodes {
 		repairedFiles += len(n.Disk.Repaired)
 		if n.Disk.hasFailed() {
 			failedDisks++
 		}
-		if repairs += n.Repaired.Count; n.Error != "" {
+		repairs += n.Repaired.Count
+		if n.Error != "" {
 			incomplete++
 		}
 	}

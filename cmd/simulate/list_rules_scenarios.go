@@ -154,7 +154,8 @@ sweep must reach.`,
 			if len(args) == 1 {
 				return describeScenario(c, args[0])
 			}
-			rows, modifiers := kvsim.Rows(), kvsim.Modifiers()
+			rows := kvsim.Rows()
+			modifiers := kvsim.Modifiers()
 			return printJSONOrText(c, map[string]any{"scenarios": rows, "additions": modifiers}, func(w io.Writer) {
 				if seeds {
 					fmt.Fprintln(w, invariants.SwarmName, invariants.SwarmSeeds)

@@ -41,14 +41,20 @@ a command, simulate runs 1,000 random seeds of the scenario swarm, which covers 
 "simulate --seed 7" runs one seed of the scenario standard, or of the one that --scenario names.
 A failing run is saved as a capsule, a text file that "simulate replay" reruns and "simulate shrink"
 minimizes.`,
-		Systems: append(slices.DeleteFunc(kvsim.Systems(), kvsim.IsHeavy), kvsim.Swarm()), Find: kvsim.Find, FindHelp: ` (see "simulate scenarios")`,
-		SweepScenario: invariants.SwarmName, ParameterScenario: "mixed", Parameters: []command.Parameter{
+		Systems:           append(slices.DeleteFunc(kvsim.Systems(), kvsim.IsHeavy), kvsim.Swarm()),
+		Find:              kvsim.Find,
+		FindHelp:          ` (see "simulate scenarios")`,
+		SweepScenario:     invariants.SwarmName,
+		ParameterScenario: "mixed",
+		Parameters: []command.Parameter{
 			{Name: "nodes", Help: "run a mixed scenario (by default \"mixed\") on `N` nodes"},
 			{Name: "shards", Help: "run a mixed scenario on `N` shards (default: keep the size of its shards)"},
 			{Name: "regions", Help: "divide the nodes of a mixed scenario into `N` distant regions, one of which fails"},
 		},
-		Explorable: invariants.Reshards(), ExploreFlag: "reshard",
-		Judge: invariants.Linearizability, JudgeHelp: "also check linearizability, which plain reads and writes do not guarantee",
+		Explorable:   invariants.Reshards(),
+		ExploreFlag:  "reshard",
+		Judge:        invariants.Linearizability,
+		JudgeHelp:    "also check linearizability, which plain reads and writes do not guarantee",
 		TableAliases: map[string]string{"excuses": "exemptions"},
 		Figures:      func() command.Stats { return newSweepStats() },
 		ProblemHeadings: map[string]string{

@@ -51,7 +51,8 @@ func (r *nodeReplay) takeSnapshot() *nodeSnapshot {
 	}
 	slices.SortFunc(s.Waiting, func(a, b *requestTrace) int { return int(a.Number) - int(b.Number) })
 	if v := m.Lookup(r.key); r.key != "" && v != nil {
-		s.Value, s.Version = string(v.Value), v.Dot.String()
+		s.Value = string(v.Value)
+		s.Version = v.Dot.String()
 		s.Cold = v.Cold.Size
 	}
 	return s

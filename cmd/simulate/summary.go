@@ -82,7 +82,8 @@ func formatNodeRange(fewest, most int) string {
 
 // Lines implements command.Stats.
 func (f *sweepStats) Lines() string {
-	s, b := &f.Stats, &strings.Builder{}
+	s := &f.Stats
+	b := &strings.Builder{}
 	share := func(n uint64) string { return formatPercent(n, s.Operations) }
 	fmt.Fprintf(b, "  operations   %s: %s succeeded, %s rejected, %s with unknown outcome, %s timed out\n",
 		words.Grouped(s.Operations), share(s.AtOnce+s.Waited+s.Proxied), share(s.Refused), share(s.Unknown), share(s.Unanswered))
