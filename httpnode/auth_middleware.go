@@ -146,7 +146,8 @@ func (n *Node) requireReadPermission(r *http.Request, key string) *auth.Denial {
 // If not, it writes the error response.
 func (n *Node) authorizeChanges(w http.ResponseWriter, r *http.Request, changes []wire.Change) bool {
 	for i := range changes {
-		c, permission := &changes[i], auth.Write
+		c := &changes[i]
+		permission := auth.Write
 		if c.Action == wire.Check {
 			permission = auth.Read
 		}

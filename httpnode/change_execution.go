@@ -29,18 +29,26 @@ func (k *keyHandler) submitWrite(w http.ResponseWriter, r *http.Request, req *ke
 	}
 	text := make([]byte, 0, 40+len(req.ID)+len(req.Client)+len(req.request.Key)+changesSize(req.Changes))
 	c = k.engine.pool.newCall()
-	k.engine.submit(r.Context(), c, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(text, &req.Write), Tokens: req.request.Tokens, Copies: req.request.Copies})
+	k.engine.submit(r.Context(), c, core.Request{
+		Op:     wire.OpChange,
+		Value:  wire.AppendWrite(text, &req.Write),
+		Tokens: req.request.Tokens,
+		Copies: req.request.Copies,
+	})
 	response := &c.response
 	if response.Status.RevealsState() {
 		var err error
 		if outcome, err = wire.ReadOutcome(response.Value); err != nil || !hasExpectedResultCount(&outcome, req.Changes) {
-			outcome, response.Status = wire.Outcome{}, wire.StatusUnknown
+			outcome = wire.Outcome{}
+			response.Status = wire.StatusUnknown
 		}
 	}
 	if len(outcome.Effects) == 1 {
 		effect := &outcome.Effects[0]
 		c.revision = effect.Revision
-		if response.Value, response.Expires = effect.Value, effect.Expires; response.Status == wire.StatusAnswered && !req.isTransaction() {
+		response.Value = effect.Value
+		response.Expires = effect.Expires
+		if response.Status == wire.StatusAnswered && !req.isTransaction() {
 			response.Status = effect.Status
 		}
 	}
@@ -114,12 +122,16 @@ func appendResultField(buf []byte, change *wire.Change, value []byte) []byte {
 }
 
 // writeTransactionResponse writes the response to a transaction that took effect.
-func writeTransactionResponse(w http.ResponseWriter, r *http.Request, changes []wire.Change, response *core.Response, outcome *wire.Outcome) {
+func writeTransactionResponse(
+	w http.ResponseWriter, r *http.Request, changes []wire.Change, response *core.Response, outcome *wire.Outcome,
+) {
 	buf := getBuffer()
 	defer putBuffer(buf)
-	status, out := http.StatusOK, append((*buf)[:0], `{"message":"Written successfully"`...)
+	status := http.StatusOK
+	out := append((*buf)[:0], `{"message":"Written successfully"`...)
 	if response.Status == wire.StatusUnconfirmed {
-		status, out = http.StatusServiceUnavailable, appendError(out[:0], r.Method, codeTookEffect, response.Reason)
+		status = http.StatusServiceUnavailable
+		out = appendError(out[:0], r.Method, codeTookEffect, response.Reason)
 	}
 	out = append(appendCommittedField(out, outcome), `,"results":[`...)
 	withRevisions := prefersRevisions(r)
@@ -162,10 +174,12 @@ func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Reques
 	exists := response.Status == wire.StatusFound
 	read := exists || response.Status == wire.StatusNotFound
 	if !exists {
-		response.Value, response.Expires = nil, 0
+		response.Value = nil
+		response.Expires = 0
 	}
 	if read && req.oversized.ConditionsHold(exists, response.Value) && req.oversized.AcceptsRevision(c.revision) {
-		response.Status, response.Reason = wire.StatusUnfit, req.oversized.UnfitReason(response.Value, k.maxSetSize)+". Nothing was written"
+		response.Status = wire.StatusUnfit
+		response.Reason = req.oversized.UnfitReason(response.Value, k.maxSetSize) + ". Nothing was written"
 	} else if read {
 		response.Status = wire.StatusUnmet
 	}
@@ -181,18 +195,25 @@ func (k *keyHandler) rejectOversizedInsert(w http.ResponseWriter, r *http.Reques
 
 // writeFailedChangeResponse writes the 409 or 412 response to a change that could not be applied, including the key's
 // current value.
-func (k *keyHandler) writeFailedChangeResponse(w http.ResponseWriter, r *http.Request, change *wire.Change, c *machineCall, inTransaction bool) {
+func (k *keyHandler) writeFailedChangeResponse(
+	w http.ResponseWriter, r *http.Request, change *wire.Change, c *machineCall, inTransaction bool,
+) {
 	response := &c.response
 	buf := getBuffer()
 	defer putBuffer(buf)
-	status, code, text := http.StatusConflict, codeInvalid, response.Reason
+	status := http.StatusConflict
+	code := codeInvalid
+	text := response.Reason
 	if response.Status != wire.StatusUnfit {
-		status, code, text = http.StatusPreconditionFailed, codeNotMet, explainFailedChange(change, response.Value, c.revision)
+		status = http.StatusPreconditionFailed
+		code = codeNotMet
+		text = explainFailedChange(change, response.Value, c.revision)
 	}
 	out := appendError((*buf)[:0], r.Method, code, text)
 	if inTransaction {
 		out = appendKey(append(out, `,"key":`...), []byte(change.Key))
-		if out = strconv.AppendBool(append(out, `,"doesExist":`...), response.Value != nil); len(response.Value) > 0 {
+		out = strconv.AppendBool(append(out, `,"doesExist":`...), response.Value != nil)
+		if len(response.Value) > 0 {
 			out = appendValueOrPlaceholder(append(out, `,"value":`...), response.Value)
 		}
 		if response.Expires != 0 {
@@ -202,9 +223,12 @@ func (k *keyHandler) writeFailedChangeResponse(w http.ResponseWriter, r *http.Re
 			out = appendRevisionField(out, c.revision)
 		}
 		out = appendCausalTokenField(out, response)
-	} else if out = appendCurrentKeyState(out, response); response.Value != nil {
-		setETag(w, response.Value)
-		setRevisionHeader(w, c.revision)
+	} else {
+		out = appendCurrentKeyState(out, response)
+		if response.Value != nil {
+			setETag(w, response.Value)
+			setRevisionHeader(w, c.revision)
+		}
 	}
 	*buf = append(out, '}')
 	setCausalTokenHeader(w, response)

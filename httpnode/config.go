@@ -213,7 +213,8 @@ func (c *Config) setDefaults() {
 	if c.ListenAddress == "" {
 		c.ListenAddress = DefaultListenAddress(c.Machine.Address)
 	}
-	if c.Machine.Volatile = c.Log == nil; c.Machine.Volatile {
+	c.Machine.Volatile = c.Log == nil
+	if c.Machine.Volatile {
 		c.Log = memoryLog{}
 	}
 	c.setEjectionDefaults()

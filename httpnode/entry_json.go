@@ -52,7 +52,8 @@ func (f entryFields) appendEnd(buf []byte, e *wire.Entry) []byte {
 // and the value directly to w instead; see bufferOrWriteValue.
 func bufferOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry, fields entryFields) []byte {
 	buf = append(appendKey(append(buf, `{"key":`...), e.Key), `,"value":`...)
-	if buf = bufferOrWriteValue(w, buf, e.Value); e.Expires != 0 {
+	buf = bufferOrWriteValue(w, buf, e.Value)
+	if e.Expires != 0 {
 		buf = appendExpires(buf, hybridToWallTime(e.Expires).Truncate(time.Second))
 	}
 	if fields.tag {

@@ -53,7 +53,13 @@ func (n *Node) notReadyReason(withCounts bool) (text string) {
 	}
 	progress := n.restoreProgressMessage(withCounts)
 	n.engine.inspectMachine(func(m stateMachine) {
-		text = cmp.Or(n.engine.removedDirectoryReason(), n.engine.rejectedByPeers(m), m.NotServingReason(), progress, n.engine.machineNotReadyReason(m))
+		text = cmp.Or(
+			n.engine.removedDirectoryReason(),
+			n.engine.rejectedByPeers(m),
+			m.NotServingReason(),
+			progress,
+			n.engine.machineNotReadyReason(m),
+		)
 	})
 	return text
 }

@@ -34,7 +34,9 @@ func appendValueOrPlaceholder(buf, value []byte) []byte {
 // there is one. A value that is not shared with the local store (copied is true, or it came from another shard) takes
 // extra memory, which is reserved from the response budget. If the budget is exhausted the client gets a 503, which is
 // safe because such a request has not modified any data.
-func (a *clientAPI) writeJSONWithValue(w http.ResponseWriter, r *http.Request, status int, body []byte, response *core.Response, copied bool) {
+func (a *clientAPI) writeJSONWithValue(
+	w http.ResponseWriter, r *http.Request, status int, body []byte, response *core.Response, copied bool,
+) {
 	value := response.Value
 	at := -1
 	if len(value) > maxBufferedBytes {

@@ -80,7 +80,8 @@ type pageQuery struct {
 const malformedQueryFormat = "The query is malformed: %v; encode a percent sign as %%25 and a semicolon as %%3B"
 
 func parsePageQuery(raw string) (q pageQuery, problem string) {
-	q.Limit, q.Bytes = defaultPageKeys, maxPageBytes
+	q.Limit = defaultPageKeys
+	q.Bytes = maxPageBytes
 	others := false // a range parameter was given
 	parameters, err := url.ParseQuery(raw)
 	if err != nil {
@@ -174,7 +175,9 @@ func (q *pageQuery) formatBound(name, key string) string {
 
 // nextPageURL returns the URL of the page that follows the given key.
 func (q *pageQuery) nextPageURL(lastKey string) string {
-	link, after, end := listingPath+"?", lastKey, q.End
+	link := listingPath + "?"
+	after := lastKey
+	end := q.End
 	if q.Reverse {
 		after, end = q.After, lastKey
 	}

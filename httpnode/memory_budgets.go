@@ -37,7 +37,8 @@ func (b *memoryBudgets) setLimits(c *Config) {
 	least := 8 * int64(c.MaxValueSize)
 	b.bodies.Limit = max(c.capToFractionOfMaxMemory(maxBodiesBytes), least)
 	b.responses.Limit = max(c.capToFractionOfMaxMemory(math.MaxInt64), least)
-	b.decoded.Limit, b.events.Limit = b.responses.Limit, b.responses.Limit
+	b.decoded.Limit = b.responses.Limit
+	b.events.Limit = b.responses.Limit
 	b.firstReads.Limit = b.responses.Limit
 }
 

@@ -100,7 +100,8 @@ func (m *memoryMonitor) addToEstimate(size uint64) {
 	// If the estimated heap size passes the hard limit between two measurements, start rejecting new values
 	// immediately. The next measurement shows whether the excess was only garbage.
 	if m.state == core.MemoryFree && !m.isInSurge() && m.countedLive()+m.added > m.hardLimit {
-		m.state, m.estimated = core.MemoryShort, true
+		m.state = core.MemoryShort
+		m.estimated = true
 	}
 }
 
@@ -217,7 +218,8 @@ func (e *engine) checkMemory() {
 	// A measurement from before the end of the startup cannot be compared with the size of the store.
 	isOutdated := !e.started && m.cache.usage.ResidentBytes > int64(m.softLimit/2)
 	if isOutdated || m.needsForcedGC(time.Now()) {
-		if m.idleGCs++; m.changed || m.state == core.MemoryFree {
+		m.idleGCs++
+		if m.changed || m.state == core.MemoryFree {
 			m.idleGCs = 0
 		}
 		m.changed = false
@@ -235,7 +237,8 @@ func (e *engine) checkMemory() {
 		before = core.MemoryFree
 	}
 	state := m.nextState(before, time.Now())
-	m.state, m.estimated = state, false
+	m.state = state
+	m.estimated = false
 	if state != before {
 		e.logMemoryState()
 	}

@@ -70,13 +70,18 @@ func (d *memoryDemand) sufficientLimit() uint64 {
 // describeShortage describes the demands that do not fit, or returns "" if all do. It names the member that needs the
 // highest limit.
 func describeShortage(demands []memoryDemand) string {
-	demands = slices.DeleteFunc(slices.Clone(demands), func(d memoryDemand) bool { needs, _ := d.excess(d.report.Limit); return needs == 0 })
+	demands = slices.DeleteFunc(slices.Clone(demands), func(d memoryDemand) bool {
+		needs, _ := d.excess(d.report.Limit)
+		return needs == 0
+	})
 	if len(demands) == 0 {
 		return ""
 	}
 	d := slices.MaxFunc(demands, func(a, b memoryDemand) int { return cmp.Compare(a.sufficientLimit(), b.sufficientLimit()) })
 	needs, has := d.excess(d.report.Limit)
-	purpose, others, whom := "its data", "", "it"
+	purpose := "its data"
+	others := ""
+	whom := "it"
 	if needs > d.report.buffers(d.report.Limit)+d.final {
 		purpose = "its old and its new data"
 	}
@@ -233,7 +238,8 @@ func (s *memorySurvey) demandsOfRestore() (demands []memoryDemand) {
 		}
 	}
 	for _, member := range s.configuration.Members {
-		report, slots := s.reports[member.Address], s.assignedSlots(member.Life)
+		report := s.reports[member.Address]
+		slots := s.assignedSlots(member.Life)
 		if report == nil || after.whole.sum(&slots) <= before.whole.sum(&slots) {
 			continue
 		}

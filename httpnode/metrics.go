@@ -207,7 +207,8 @@ func (m metricsCollector) collectColdValueMetrics(out metricSink, s *statsSnapsh
 }
 
 func (m metricsCollector) collectMemberMetrics(out metricSink, s *statsSnapshot) {
-	up, states := 0, map[memberState]int{}
+	up := 0
+	states := map[memberState]int{}
 	draining := 0
 	for _, member := range s.members {
 		up += boolToInt(member.up)

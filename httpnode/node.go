@@ -68,9 +68,15 @@ func New(config Config) (*Node, error) {
 	}
 	n.lifetime, n.cancel = context.WithCancel(context.Background())
 	n.streams, n.endStreams = context.WithCancel(n.lifetime)
-	n.placement = &placementMonitor{logger: n.logger, address: n.Address(), location: config.Machine.Location, leaderRegion: config.Machine.LeaderRegion}
+	n.placement = &placementMonitor{
+		logger:       n.logger,
+		address:      n.Address(),
+		location:     config.Machine.Location,
+		leaderRegion: config.Machine.LeaderRegion,
+	}
 	n.connectEngineAndTransport()
-	n.engine.address, n.engine.memory = config.Machine.Address, newMemoryMonitor(config.MaxMemory)
+	n.engine.address = config.Machine.Address
+	n.engine.memory = newMemoryMonitor(config.MaxMemory)
 	if config.MaxMemory > 0 && config.Machine.StoreBytes > 0 {
 		n.engine.memory.ejects = true
 		n.engine.backlog.limit = int(config.capToFractionOfMaxMemory(math.MaxInt32)) / 2

@@ -26,7 +26,8 @@ const maxClockLead = time.Minute
 
 // snapshotStats is like engine.snapshotStats, and adds the problems that the engine does not know.
 func (n *Node) snapshotStats() statsSnapshot {
-	s, address := n.engine.snapshotStats(), n.Address()
+	s := n.engine.snapshotStats()
+	address := n.Address()
 	add := func(kind core.ProblemKind, member, text string) {
 		s.problems = append(s.problems, ProblemStatus{Kind: kind, Member: member, Text: text})
 	}

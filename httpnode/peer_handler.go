@@ -15,16 +15,20 @@ import (
 func (n *Node) connectEngineAndTransport() {
 	n.transport = peers.NewTransport(n.Address(), n.logger, n.guard, n.config.Dialer)
 	n.engine = newEngine(n.config.Log, n.logger, n.transport.Queue)
-	n.engine.hidesCounts, n.engine.requireQuorum = n.config.Doors.ClientsFile != "", n.config.RequireQuorum
+	n.engine.hidesCounts = n.config.Doors.ClientsFile != ""
+	n.engine.requireQuorum = n.config.RequireQuorum
 	if log, ok := n.config.Log.(setAsideLog); ok {
 		log.ReadClusterWith(n.engine.readVersion)
 	}
 	n.engine.guard = n.guard
 	n.engine.queuedCopies = n.transport.CopiedBytes
 	n.engine.excluded = n.config.ExcludedClusters
-	n.engine.flush, n.engine.flushDirectly = n.transport.Flush, n.transport.FlushDirectly
-	n.engine.setPeers, n.engine.setMinRelease = n.transport.SetMembers, n.transport.SetMinRelease
-	n.engine.checkPlacement, n.engine.setIncarnation = n.placement.update, n.transport.SetIncarnation
+	n.engine.flush = n.transport.Flush
+	n.engine.flushDirectly = n.transport.FlushDirectly
+	n.engine.setPeers = n.transport.SetMembers
+	n.engine.setMinRelease = n.transport.SetMinRelease
+	n.engine.checkPlacement = n.placement.update
+	n.engine.setIncarnation = n.transport.SetIncarnation
 	n.transport.OnClone = n.engine.haltAsClone
 	n.engine.rejectedByPeers = func(m stateMachine) string { return n.transport.RejectedByPeersReason(m.Configuration(), m.Up) }
 	n.engine.contact = firstContact{address: n.Address(), started: n.created, transport: n.transport}

@@ -64,8 +64,12 @@ func (p *placementMonitor) locatedMembers(c *view.Configuration) (members []loca
 		return nil
 	}
 	for i := range c.Members {
-		switch m, state := &c.Members[i], memberStateOf(c, i); {
-		case state == stateInvited, state == stateLearning && m.Location == view.Location{}, m.Address == p.address && m.Location != p.location:
+		m := &c.Members[i]
+		state := memberStateOf(c, i)
+		isUnreported := state == stateLearning && m.Location == view.Location{}
+		isOutdated := m.Address == p.address && m.Location != p.location
+		switch {
+		case state == stateInvited, isUnreported, isOutdated:
 			return nil
 		case state != stateLeaving:
 			members = append(members, locatedMember{m.Address, m.Life, m.Location})

@@ -76,6 +76,7 @@ func (b *pageBuilder) buildWithQuorum(ctx context.Context) (problem string, c *m
 	for e, ok := part.Next(); ok; e, ok = part.Next() {
 		b.entries = append(b.entries, e)
 	}
-	b.more, b.token = !part.Last, slices.Clone(c.response.Token)
+	b.more = !part.Last
+	b.token = slices.Clone(c.response.Token)
 	return "", c
 }

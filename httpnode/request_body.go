@@ -134,7 +134,10 @@ func (a *clientAPI) readBodyField(w http.ResponseWriter, r *http.Request, limit 
 
 // readJSONObject reads a request body that is a JSON object, and calls visit for each field. An empty body has no
 // fields. Before parsing, it reserves in decoded the most memory that decoding this body can need.
-func (b *bodyBuffer) readJSONObject(r *http.Request, limit int64, decoded *budget.Reservation, estimator memoryEstimator, visit func(name []byte, value jsonSpan)) error {
+func (b *bodyBuffer) readJSONObject(
+	r *http.Request, limit int64, decoded *budget.Reservation, estimator memoryEstimator,
+	visit func(name []byte, value jsonSpan),
+) error {
 	b.memory.Request = r
 	decoded.Request = r
 	if err := b.readAll(r, limit); err != nil {

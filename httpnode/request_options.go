@@ -185,7 +185,8 @@ func asksForPrevious(raw string, parameters url.Values) bool {
 func (opts *requestOptions) parseHeaders(header http.Header) {
 	if opts.op.Writes() {
 		when, problem := parseWriteCondition(header)
-		if opts.cond = when; problem != "" {
+		opts.cond = when
+		if problem != "" {
 			opts.recordError("%s", problem)
 		}
 		if ids := header[idempotencyKeyHeader]; len(ids) > 0 {
@@ -248,7 +249,8 @@ func (opts *requestOptions) readsKey() bool {
 //
 // A plain write with w=local and a generated idempotency key sets write.Alone too, so that it stays in its region.
 func (opts *requestOptions) applyToWrite(write *wire.Write) {
-	write.ID, write.RequireQuorum = opts.id, opts.quorum
+	write.ID = opts.id
+	write.RequireQuorum = opts.quorum
 	write.Deadline = opts.deadline
 	if opts.copies == core.CopiesLocal && strings.HasPrefix(opts.id, wire.GeneratedIDPrefix) {
 		write.Alone = !write.NeedsQuorum()

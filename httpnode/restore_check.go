@@ -44,7 +44,9 @@ const (
 // newRestoreCheck measures the pending imports. A key counts once, although the backups of several replicas repeat it.
 func newRestoreCheck(imports iter.Seq2[*core.BackupEntry, int], now time.Time) restoreCheck {
 	c := restoreCheck{backup: new(slotSizes), fixed: new(slotSizes)}
-	seed, seen, rounded := maphash.MakeSeed(), map[uint64]struct{}{}, allocationSizes{}
+	seed := maphash.MakeSeed()
+	seen := map[uint64]struct{}{}
+	rounded := allocationSizes{}
 	for e, size := range imports {
 		c.keys++
 		hash := maphash.String(seed, e.Key)
@@ -106,14 +108,16 @@ func (e *engine) concludeRestoreCheck(survey *memorySurvey) bool {
 	}
 	shortage := shortageOfRestore(survey.demandsOfRestore())
 	if shortage == "" {
-		c.shortage, c.reports = "", nil
+		c.shortage = ""
+		c.reports = nil
 		e.stepAndFlush(core.Input{Kind: core.InputStartImports})
 		return true
 	}
 	if c.shortage == "" {
 		e.logger.Error(shortage)
 	}
-	c.shortage, c.reports = shortage, survey.reports
+	c.shortage = shortage
+	c.reports = survey.reports
 	return false
 }
 

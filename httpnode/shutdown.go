@@ -102,7 +102,8 @@ func (e *engine) signalLifecycleChanges(received bool) {
 		close(e.ready)
 	}
 	if e.stopping && !e.mayExit && e.machine.CanExit() {
-		e.mayExit, e.unreplicated = true, e.machine.UnreplicatedWarning()
+		e.mayExit = true
+		e.unreplicated = e.machine.UnreplicatedWarning()
 		close(e.exitAllowed)
 	}
 }

@@ -68,7 +68,8 @@ func (e *engine) snapshotStats() statsSnapshot {
 			position: e.position, durable: e.durable, held: len(e.replies) + len(e.sends), space: e.space, memory: e.memory,
 			recorded: e.recording != nil, verification: m.Verification(),
 		}
-		s.probes, s.problems = maps.Clone(s.probes), problemsOf(m)
+		s.probes = maps.Clone(s.probes)
+		s.problems = problemsOf(m)
 		if text := e.restore.shortage; text != "" {
 			s.problems = append(s.problems, ProblemStatus{Kind: problemRestoreTooLarge, Text: text})
 		}
@@ -85,16 +86,25 @@ func (e *engine) snapshotStats() statsSnapshot {
 			return
 		}
 		s.configuration = configuration
-		s.cluster, s.epoch, s.shards = configuration.Cluster, configuration.Epoch, len(configuration.Shards)
+		s.cluster = configuration.Cluster
+		s.epoch = configuration.Epoch
+		s.shards = len(configuration.Shards)
 		s.replicas = configuration.ReplicaCount
-		s.replica, s.shard, s.have = m.Replica(), m.Shard(), minAppliedVector(m.Applied(), configuration)
+		s.replica = m.Replica()
+		s.shard = m.Shard()
+		s.have = minAppliedVector(m.Applied(), configuration)
 		for i, member := range configuration.Members {
 			if configuration.IsStandIn(i) { // its member is listed, as down
 				continue
 			}
 			s.members = append(s.members, memberStats{
-				Member: member, state: memberStateOf(configuration, i), up: m.Up(i), silent: m.Silent(i), unconfirmed: m.Unconfirmed(i), full: m.Full(i),
-				votes: slices.Contains(m.LogStatus().Voters, consensus.ID(member.Life)),
+				Member:      member,
+				state:       memberStateOf(configuration, i),
+				up:          m.Up(i),
+				silent:      m.Silent(i),
+				unconfirmed: m.Unconfirmed(i),
+				full:        m.Full(i),
+				votes:       slices.Contains(m.LogStatus().Voters, consensus.ID(member.Life)),
 			})
 		}
 	})

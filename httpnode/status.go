@@ -134,17 +134,51 @@ func (n *Node) Status() Status {
 // statusOf returns the status without the review of the placement, which is too expensive for the requests of clients.
 func (n *Node) statusOf(s *statsSnapshot) Status {
 	status := Status{
-		Message: "Status retrieved successfully", Address: n.Address(), Release: n.memberSoftwareVersion(n.Address()), Uptime: time.Since(n.created).Seconds(),
-		Serving: s.notServing == "", Obstacle: s.notServing, Unready: n.notReadyReason(true), Volatile: n.config.Machine.Volatile,
-		Epoch: s.epoch, Leader: s.Leader, Voters: s.Voters, Shards: s.shards, Replica: uint32(s.replica), Keys: s.Keys, Tombstones: s.Tombstones, KeptFor: s.KeptFor, KeptWhy: s.KeptWhy,
-		Waiting: s.Waiting, Parked: s.Parked, Forwarded: s.Outstanding, Copying: s.Copying, Restored: s.Restored, ToRestore: s.ToRestore,
-		Position: uint64(s.position), Durable: uint64(s.durable), Full: s.space.isFull(), Free: s.space.free, Least: s.space.minFree,
-		Short: s.memory.state != core.MemoryFree, Live: s.memory.live, Most: s.memory.softLimit, ClockLead: uint64(s.ClockLead / time.Second),
-		ResidentValueBytes: s.Usage.ResidentBytes, ColdValues: s.Usage.ColdValues, ColdValueBytes: s.Usage.ColdBytes,
-		RecordBytes: s.Records.Total(), RecordBudget: s.memory.recordBudget(),
-		CertificateEnd: n.guard.CertificateExpiry(), LeadsShard: s.LeadsShard, UpgradeWaitsFor: []string{},
-		Have: make(map[string]uint64, len(s.have)), Members: make([]MemberStatus, len(s.members)),
-		RequiresQuorum: n.config.RequireQuorum, Problems: append([]ProblemStatus{}, s.problems...), SlowestSync: n.engine.syncs.slowestRecent().Seconds(),
+		Message:            "Status retrieved successfully",
+		Address:            n.Address(),
+		Release:            n.memberSoftwareVersion(n.Address()),
+		Uptime:             time.Since(n.created).Seconds(),
+		Serving:            s.notServing == "",
+		Obstacle:           s.notServing,
+		Unready:            n.notReadyReason(true),
+		Volatile:           n.config.Machine.Volatile,
+		Epoch:              s.epoch,
+		Leader:             s.Leader,
+		Voters:             s.Voters,
+		Shards:             s.shards,
+		Replica:            uint32(s.replica),
+		Keys:               s.Keys,
+		Tombstones:         s.Tombstones,
+		KeptFor:            s.KeptFor,
+		KeptWhy:            s.KeptWhy,
+		Waiting:            s.Waiting,
+		Parked:             s.Parked,
+		Forwarded:          s.Outstanding,
+		Copying:            s.Copying,
+		Restored:           s.Restored,
+		ToRestore:          s.ToRestore,
+		Position:           uint64(s.position),
+		Durable:            uint64(s.durable),
+		Full:               s.space.isFull(),
+		Free:               s.space.free,
+		Least:              s.space.minFree,
+		Short:              s.memory.state != core.MemoryFree,
+		Live:               s.memory.live,
+		Most:               s.memory.softLimit,
+		ClockLead:          uint64(s.ClockLead / time.Second),
+		ResidentValueBytes: s.Usage.ResidentBytes,
+		ColdValues:         s.Usage.ColdValues,
+		ColdValueBytes:     s.Usage.ColdBytes,
+		RecordBytes:        s.Records.Total(),
+		RecordBudget:       s.memory.recordBudget(),
+		CertificateEnd:     n.guard.CertificateExpiry(),
+		LeadsShard:         s.LeadsShard,
+		UpgradeWaitsFor:    []string{},
+		Have:               make(map[string]uint64, len(s.have)),
+		Members:            make([]MemberStatus, len(s.members)),
+		RequiresQuorum:     n.config.RequireQuorum,
+		Problems:           append([]ProblemStatus{}, s.problems...),
+		SlowestSync:        n.engine.syncs.slowestRecent().Seconds(),
 	}
 	status.ReplaceAfter = n.config.Machine.ReplaceAfter.Seconds()
 	status.ReplicaCount = s.replicas
@@ -156,12 +190,15 @@ func (n *Node) statusOf(s *statsSnapshot) Status {
 		status.Warnings = append(status.Warnings, fmt.Sprintf(format, own, s.replicas))
 	}
 	status.Reshard = ReshardStatus{Phase: s.Progress.Phase.String(), Moved: s.Progress.Moved, ToMove: s.Progress.ToMove}
-	status.Lag, status.Transfer, status.RestoreLeft = roundedSeconds(s.Lag), transferStatusOf(s.Transfer), roundedSeconds(s.RestoreLeft)
+	status.Lag = roundedSeconds(s.Lag)
+	status.Transfer = transferStatusOf(s.Transfer)
+	status.RestoreLeft = roundedSeconds(s.RestoreLeft)
 	if s.life != 0 {
 		status.Life = s.life.String()
 	}
 	if s.cluster != 0 {
-		status.Cluster, status.MinRelease = fmt.Sprintf("%016x", uint64(s.cluster)), s.MinRelease.String()
+		status.Cluster = fmt.Sprintf("%016x", uint64(s.cluster))
+		status.MinRelease = s.MinRelease.String()
 	}
 	if s.shard != 0 {
 		status.Shard = s.shard.String()
@@ -170,11 +207,20 @@ func (n *Node) statusOf(s *statsSnapshot) Status {
 		status.Have[strconv.FormatUint(uint64(dot.Replica), 10)] = dot.Seq
 	}
 	for i, m := range s.members {
-		status.Members[i] = MemberStatus{Address: m.Address, State: string(m.state), Replica: uint32(m.Replica), Up: m.up, Silent: uint64(m.silent / time.Second), Unconfirmed: m.unconfirmed, Full: m.full}
-		status.Members[i].Zone, status.Members[i].Region = m.Location.Zone, m.Location.Region
-		status.Members[i].PhysicalHost = m.Host
-		status.Members[i].Release = n.memberSoftwareVersion(m.Address)
-		status.Members[i].Draining = m.isDraining()
+		status.Members[i] = MemberStatus{
+			Address:      m.Address,
+			State:        string(m.state),
+			Replica:      uint32(m.Replica),
+			Up:           m.up,
+			Silent:       uint64(m.silent / time.Second),
+			Unconfirmed:  m.unconfirmed,
+			Full:         m.full,
+			Zone:         m.Location.Zone,
+			Region:       m.Location.Region,
+			PhysicalHost: m.Host,
+			Release:      n.memberSoftwareVersion(m.Address),
+			Draining:     m.isDraining(),
+		}
 		if s.MinRelease < release.Formats && m.Life != 0 && (!m.up || release.Parse(status.Members[i].Release) <= s.MinRelease) {
 			status.UpgradeWaitsFor = append(status.UpgradeWaitsFor, m.Address)
 		}
@@ -217,7 +263,8 @@ func (n *Node) serveNodeList(w http.ResponseWriter, _ *http.Request, _ httproute
 	text = append(append(text, `,"multi-region-shards":`...), shards...)
 	text = append(text, `,"nodes":[`...)
 	// A node rejects commands as soon as it misses half of a shard, but reports that as a problem only after a while.
-	separator, margins := "", marginsByShard(s.Members)
+	separator := ""
+	margins := marginsByShard(s.Members)
 	for i := range s.Members {
 		if m := &s.Members[i]; s.Serving && (m.Up || m.Shard != "" && (margins[m.Shard] <= 0 || lacksQuorum(s.Problems))) {
 			text = appendJSONString(append(append(text, separator...), `{"address":`...), m.Address)

@@ -33,7 +33,8 @@ func (e *engine) checkTombstones(m stateMachine) {
 // findBlockedTombstones returns the problem, or nil. If it was present before, the threshold is halved, because the
 // live heap varies.
 func findBlockedTombstones(m stateMachine, memory *memoryMonitor, wasPresent bool) *ProblemStatus {
-	c, down := m.Configuration(), ""
+	c := m.Configuration()
+	down := ""
 	for i := 0; c != nil && i < len(c.Members) && down == ""; i++ {
 		if c.Members[i].Life != 0 && !m.Up(i) {
 			down = c.Members[i].Address
@@ -42,7 +43,8 @@ func findBlockedTombstones(m stateMachine, memory *memoryMonitor, wasPresent boo
 	if down == "" {
 		return nil
 	}
-	size, room := m.TombstoneBytes(), uint64(unlimitedRoom)
+	size := m.TombstoneBytes()
+	room := uint64(unlimitedRoom)
 	if memory.softLimit > 0 {
 		others := memory.countedLive() - min(size, memory.countedLive())
 		room = memory.softLimit - min(others, memory.softLimit)

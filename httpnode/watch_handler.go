@@ -66,12 +66,15 @@ func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
 		case name == "last-event-id":
 			q.LastEventID = text
 		case name == "values":
-			if q.Values = text == "true"; !q.Values && text != "false" {
+			q.Values = text == "true"
+			if !q.Values && text != "false" {
 				return q, fmt.Sprintf("values is %.100q; true or false is expected", text)
 			}
 		case name == "pulse":
 			seconds, err := strconv.ParseUint(text, 10, 8)
-			if q.Heartbeat, q.heartbeatEvents = time.Duration(seconds)*time.Second, true; err != nil || seconds == 0 || q.Heartbeat > watchHeartbeat {
+			q.Heartbeat = time.Duration(seconds) * time.Second
+			q.heartbeatEvents = true
+			if err != nil || seconds == 0 || q.Heartbeat > watchHeartbeat {
 				return q, fmt.Sprintf("pulse is %.100q; a whole number of seconds from 1 to %d is expected", text, watchHeartbeat/time.Second)
 			}
 		default:

@@ -103,7 +103,8 @@ func (s *eventStream) appendEvent(out []byte, e *watch.Event) []byte {
 		}
 		out = bufferOrWriteValue(s, s.appendEntry(out, &e.Entries[i]), nil)
 	}
-	if out = append(out, ']'); e.More {
+	out = append(out, ']')
+	if e.More {
 		out = append(out, `,"more":true`...)
 	} else {
 		now := time.Now()

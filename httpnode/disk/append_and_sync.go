@@ -17,7 +17,8 @@ func (l *Log) Append(forget bool, records []core.Record, position core.Position)
 	defer l.mu.Unlock()
 	first := len(l.pending.records) == 0
 	l.pending.keepsImports = l.residentBytes > 0 || l.unscanned != nil
-	if l.pending.add(forget, records, l.end); forget {
+	l.pending.add(forget, records, l.end)
+	if forget {
 		l.aside.beginIncarnation()
 	}
 	l.end = position
@@ -65,7 +66,9 @@ const busyGroupRecords = 16
 func (l *Log) runCommitLoop() {
 	defer close(l.written)
 	pacer := writePacer{sublevels: l.store.sublevels, memory: l.maxMemory}
-	for g, busy := new(commitGroup), false; ; {
+	g := new(commitGroup)
+	busy := false
+	for {
 		position, more := l.takePendingRecords(g, busy)
 		if !more {
 			return

@@ -98,7 +98,8 @@ func (l *Log) forEachRecord(ctx context.Context, snapshot *pebble.Snapshot, reco
 	}()
 	n := 0
 	for valid := iterator.First(); valid; valid = iterator.Next() {
-		if n++; n%cancelCheckInterval == 0 {
+		n++
+		if n%cancelCheckInterval == 0 {
 			if err := ctx.Err(); err != nil {
 				return err
 			}

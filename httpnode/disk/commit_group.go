@@ -32,7 +32,8 @@ type commitGroup struct {
 func (g *commitGroup) add(forget bool, records []core.Record, previous core.Position) {
 	if forget {
 		if !g.forget { // otherwise the records belong to an incarnation that was never durable
-			g.earlier, g.earlierAt = g.records, previous
+			g.earlier = g.records
+			g.earlierAt = previous
 			g.records = nil
 		}
 		g.forget = true

@@ -68,7 +68,8 @@ func (s *pebbleStore) onBackgroundError(err error) {
 		if c.err == nil {
 			c.since = now
 		}
-		c.err, c.last = err, now
+		c.err = err
+		c.last = now
 		if !s.ready.Load() || s.isReplacement || now.Sub(c.since) >= failureTimeout && (c.noSpaceIsFatal || !errno.Is(err, errno.NoSpace)) {
 			s.fail(err)
 			return

@@ -55,7 +55,8 @@ func (f compactionOutput) Write(p []byte) (int, error) {
 	if f.room.aborts.Load() {
 		return 0, ErrClosed
 	}
-	size, interval := uint64(len(p)), f.room.tableSize/8
+	size := uint64(len(p))
+	interval := f.room.tableSize / 8
 	if total := f.room.borrowed.Add(size); total%interval < size && !f.room.hasRoomFor(spareTables) {
 		return 0, errNoRoomToCompact
 	}

@@ -105,7 +105,8 @@ func (f *RestoreWriter) Add(r core.Record) error {
 		return nil // Complete reports the size of all records
 	}
 	f.batch = append(f.batch, r)
-	if f.size += len(r.Key) + len(r.Value); f.size < f.flushSize {
+	f.size += len(r.Key) + len(r.Value)
+	if f.size < f.flushSize {
 		return nil
 	}
 	return f.flush()

@@ -66,7 +66,7 @@ type Log struct {
 	written     chan struct{}       // closed when the writer exits; nil before Start
 
 	committing chan struct{}  // semaphore, held from the start of a commit until it is synced
-	reading    sync.WaitGroup // open snapshots, and removeReplacedCopies
+	reading    sync.WaitGroup // open snapshots, checkCopies and withKeptCopies
 	aside      setAsideState
 	reclaim    reclaimer
 	scrub      scrubber
@@ -108,8 +108,17 @@ func Open(dir string, options Options) (*Log, error) {
 }
 
 func newLog(dir string, options Options) *Log {
-	l := &Log{dir: dir, fs: options.FS, logger: options.Logger, setsAside: options.SetAside, minFree: options.MinFree, maxMemory: options.MaxMemory, committing: make(chan struct{}, 1)}
-	l.work.L, l.reclaim.wanted = &l.mu, make(chan struct{}, 1)
+	l := &Log{
+		dir:        dir,
+		fs:         options.FS,
+		logger:     options.Logger,
+		setsAside:  options.SetAside,
+		minFree:    options.MinFree,
+		maxMemory:  options.MaxMemory,
+		committing: make(chan struct{}, 1),
+	}
+	l.work.L = &l.mu
+	l.reclaim.wanted = make(chan struct{}, 1)
 	l.turn = make(chan struct{}, 1)
 	if l.fs == nil {
 		l.fs = vfs.Default
@@ -139,9 +148,12 @@ func (l *Log) Restore() ([]core.Record, core.Position, error) {
 	}
 	records, position, err := l.readRecords()
 	if errors.Is(err, ErrCorrupt) && l.setsAside {
-		records, position, err = nil, 0, l.discardDamagedStore(err)
+		records = nil
+		position = 0
+		err = l.discardDamagedStore(err)
 	}
-	l.end, l.durable = position, position
+	l.end = position
+	l.durable = position
 	if err == nil {
 		err = l.resumeSetAside()
 	}
@@ -268,7 +280,8 @@ func (l *Log) Replace(damage error) error {
 	if err = errors.Join(err, l.discardDamagedStore(damage)); err != nil {
 		return err
 	}
-	l.end, l.durable = 0, 0
+	l.end = 0
+	l.durable = 0
 	clear(l.unscanned)
 	l.store, err = l.openStore(forWriting)
 	return err

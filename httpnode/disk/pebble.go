@@ -82,7 +82,9 @@ func openPebbleStore(l *Log, name string, readOnly bool) (*pebbleStore, error) {
 		s.onDamage = l.onTableDamage
 	}
 	s.background.noSpaceIsFatal = l.filling
-	s.room.fs, s.room.dir, s.room.tableSize = l.fs, l.dir, l.diskTableSize()
+	s.room.fs = l.fs
+	s.room.dir = l.dir
+	s.room.tableSize = l.diskTableSize()
 	// Pebble adds slow-disk checks only to its default file system.
 	var fs vfs.FS
 	fs, s.health = vfs.WithDiskHealthChecks(l.fs, slowDiskThreshold, nil, s.onDiskSlow)

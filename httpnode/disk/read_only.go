@@ -39,7 +39,8 @@ type Database struct {
 // start in a data directory until it is closed. It reads all files, and reports corrupt data in Database.Damage.
 // OpenReadOnly returns ErrForeign, ErrPartial, ErrNewer, ErrInUse or an operating system error.
 func OpenReadOnly(dir string) (_ *ReadOnlyDirectory, err error) {
-	l, d := newLog(dir, Options{}), &ReadOnlyDirectory{lock: io.NopCloser(nil)}
+	l := newLog(dir, Options{})
+	d := &ReadOnlyDirectory{lock: io.NopCloser(nil)}
 	names, err := l.fs.List(dir)
 	hasStore := slices.Contains(names, storeName) && slices.Contains(names, watermarkName)
 	switch name := l.fs.PathBase(dir); {
@@ -63,7 +64,8 @@ func OpenReadOnly(dir string) (_ *ReadOnlyDirectory, err error) {
 		names, err = l.fs.List(dir) // a node may have changed it before the lock was taken
 		err = cmp.Or(err, d.addStore(l, faults))
 	case strings.HasPrefix(name, asidePrefix):
-		l.dir, names = l.fs.PathDir(dir), []string{name}
+		l.dir = l.fs.PathDir(dir)
+		names = []string{name}
 	default:
 		return nil, fmt.Errorf("%w: %s has no file %s", ErrForeign, dir, markerName)
 	}

@@ -51,7 +51,8 @@ func (p *writePacer) noteRecords(records []core.Record) {
 
 // pauseBefore returns how long to wait before a commit of the given size.
 func (p *writePacer) pauseBefore(size int) time.Duration {
-	if p.written += size; p.written < pacingBytes {
+	p.written += size
+	if p.written < pacingBytes {
 		return 0
 	}
 	sublevels := p.sublevels()

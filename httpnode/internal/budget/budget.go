@@ -171,7 +171,8 @@ func (r *Reservation) tryOverdraw() bool {
 // GrowOrWait is like TryGrow, but if the reservation is empty, it waits up to timeout for the memory. A reservation
 // that already holds memory never waits, so two reservations cannot wait for each other.
 func (r *Reservation) GrowOrWait(ctx context.Context, size int64, timeout time.Duration) bool {
-	if size = r.capReservationSize(size); r.held > 0 || r.overdraws || size <= maxExemptBytes {
+	size = r.capReservationSize(size)
+	if r.held > 0 || r.overdraws || size <= maxExemptBytes {
 		return r.TryGrow(size)
 	}
 	isShort := r.budget.HasWaiters() || size > r.budget.Limit-r.budget.Used()

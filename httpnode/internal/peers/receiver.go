@@ -108,7 +108,8 @@ func (rc *Receiver) readMessages(in *frameReader, from string, peerVersion relea
 				isHeard = true
 				rc.transport.markHeard(from)
 			}
-			messages, size = messages[:0], 0
+			messages = messages[:0]
+			size = 0
 			in.releaseMemory(&rc.Frames)
 		}
 		// A frame that exceeds the budget takes all of it. Rejecting it permanently would block the shard's log.

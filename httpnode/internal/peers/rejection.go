@@ -64,14 +64,18 @@ func (t *Transport) RejectedByPeersReason(c *view.Configuration, up func(member 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var against []string
-	with, reached, reason := 0, false, ""
+	with := 0
+	reached := false
+	reason := ""
 	for i := range c.Members {
 		if c.HasStandIn(i) { // each address counts once
 			continue
 		}
 		p := t.peers[c.Members[i].Address]
 		if refusal := p.lastRejectReason(); refusal != "" {
-			against, reached, reason = append(against, p.address), reached || p.contacted, refusal
+			against = append(against, p.address)
+			reached = reached || p.contacted
+			reason = refusal
 		} else if up(i) {
 			with++
 		}

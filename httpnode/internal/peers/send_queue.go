@@ -225,7 +225,9 @@ func (p *peer) takeQueueLocked() {
 	p.batch, p.queue = p.queue, p.batch[:0]
 	p.readInFlight = p.readInFlight || p.reads > 0
 	p.batchBytes = 0
-	p.bytes, p.urgent, p.reads = 0, 0, 0
+	p.bytes = 0
+	p.urgent = 0
+	p.reads = 0
 }
 
 // releaseBuffers lets the garbage collector free the messages in p.batch, and the encoding buffer if it has grown too

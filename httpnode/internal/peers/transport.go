@@ -124,7 +124,8 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 			return
 		}
 		p = newPeer(to, newPeerLink(t.ctx, t.dialerFor(to), &t.readers, t.self, to))
-		p.link.guard, p.link.process = t.guard, t.ownProcess
+		p.link.guard = t.guard
+		p.link.process = t.ownProcess
 		p.copied = &t.copied
 		p.maxBatchBytes = t.MaxBatchBytes
 		p.onIdle = t.removeIdleNonMember

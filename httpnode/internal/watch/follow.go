@@ -131,7 +131,8 @@ func (f *follower) awaitJoining(ctx context.Context, now *progress) (awaited <-c
 	if !isEquivalent(now.configuration, f.configuration) {
 		return nil, true // new feeds begin with a gap
 	}
-	canJoin, hasTried := false, false
+	canJoin := false
+	hasTried := false
 	for i, state := range now.states {
 		switch {
 		case f.joined[i] || state.isFailing:

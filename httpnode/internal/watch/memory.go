@@ -79,7 +79,8 @@ func (w *Watcher) sendOrAbortIfStalled(isLarge bool, send func() bool) bool {
 		return send()
 	}
 	var guard sync.WaitGroup
-	done, aborted := make(chan struct{}), false
+	done := make(chan struct{})
+	aborted := false
 	guard.Go(func() {
 		if w.waitForStall(done) {
 			aborted = true

@@ -125,7 +125,8 @@ func (all *subscriptions) narrowFilter() bool {
 func (all *subscriptions) match(entries []wire.Entry) (byTopic map[*topic][]wire.Entry, size int) {
 	byTopic = make(map[*topic][]wire.Entry)
 	for _, e := range entries {
-		key, isCopy := string(e.Key), false
+		key := string(e.Key)
+		isCopy := false
 		for n := range len(key) + 2 { // each prefix, and then the key itself
 			t := all.topics[wire.Selector{Prefix: key[:min(n, len(key))], Exact: n > len(key)}]
 			if t == nil {

@@ -26,7 +26,8 @@ var keySchema = colblk.DefaultKeySchema(pebble.DefaultComparer, 16)
 // readBlock returns the contents and the stored size of the block with which data begins, or zero if it is damaged. The
 // block ends where the bytes so far are followed by their checksum, but has at least minSize bytes.
 func readBlock(data []byte, minSize int) (contents []byte, size int) {
-	crc, summed := uint32(0), 0
+	crc := uint32(0)
+	summed := 0
 	for end := max(1, minSize-block.TrailerLen); end+block.TrailerLen <= len(data); end++ {
 		if block.CompressionIndicator(data[end]) > block.SnappyCompressionIndicator {
 			continue
