@@ -116,14 +116,29 @@ type engine struct {
 func newEngine(log Log, logger *slog.Logger, send func(string, *wire.Message)) *engine {
 	reader, _ := log.(recordReader)
 	return &engine{
-		created: time.Now(),
-		reader:  reader,
-		log:     log, logger: logger, send: send, flush: func() {}, flushDirectly: func() {}, setPeers: func([]string) {},
-		setMinRelease: func(release.Number) {}, checkPlacement: func(*view.Configuration) {}, calls: make(map[core.RequestID]*machineCall), syncs: syncStats{origin: time.Now()},
-		stats: newEngineStats(), ready: make(chan struct{}), exitAllowed: make(chan struct{}), halted: make(chan struct{}), ended: make(chan struct{}), recordingEnded: make(chan struct{}),
+		created:         time.Now(),
+		reader:          reader,
+		log:             log,
+		logger:          logger,
+		send:            send,
+		flush:           func() {},
+		flushDirectly:   func() {},
+		setPeers:        func([]string) {},
+		setMinRelease:   func(release.Number) {},
+		checkPlacement:  func(*view.Configuration) {},
+		calls:           make(map[core.RequestID]*machineCall),
+		syncs:           syncStats{origin: time.Now()},
+		stats:           newEngineStats(),
+		ready:           make(chan struct{}),
+		exitAllowed:     make(chan struct{}),
+		halted:          make(chan struct{}),
+		ended:           make(chan struct{}),
+		recordingEnded:  make(chan struct{}),
 		queuedCopies:    func() int { return 0 },
 		setIncarnation:  func(view.IncarnationID) {},
-		rejectedByPeers: func(stateMachine) string { return "" }, memory: newMemoryMonitor(0), debug: logger.Enabled(context.Background(), slog.LevelDebug),
+		rejectedByPeers: func(stateMachine) string { return "" },
+		memory:          newMemoryMonitor(0),
+		debug:           logger.Enabled(context.Background(), slog.LevelDebug),
 	}
 }
 
@@ -150,7 +165,9 @@ func (e *engine) start(m stateMachine, position core.Position) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.machine, e.position, e.durable = m, position, position
+	e.machine = m
+	e.position = position
+	e.durable = position
 	e.setIncarnation(m.Incarnation())
 	e.origin = time.Now()
 	e.started = true
@@ -272,8 +289,10 @@ func (e *engine) stepMachine(input core.Input) {
 	}()
 	now := time.Now()
 	e.lastStep = now.Sub(e.origin) + time.Nanosecond // never zero
-	input.Wall, input.Mono = now.UnixMilli(), e.lastStep
-	input.Durable, input.Memory = e.durable, e.memory.state
+	input.Wall = now.UnixMilli()
+	input.Mono = e.lastStep
+	input.Durable = e.durable
+	input.Memory = e.memory.state
 	e.space.setInput(&input)
 	input.Full = input.Full || e.removedDirectory != ""
 	input.Records = e.memory.recordState.level

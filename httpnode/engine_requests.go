@@ -30,9 +30,11 @@ func (e *engine) submit(ctx context.Context, c *machineCall, request core.Reques
 		return
 	}
 	e.lastID++
-	c.id, request.ID = e.lastID, e.lastID
+	c.id = e.lastID
+	request.ID = e.lastID
 	e.current = c
-	c.accepted, c.mutates = e.isRunning(), request.Op.Writes() || request.Op.IsAdministrative()
+	c.accepted = e.isRunning()
+	c.mutates = request.Op.Writes() || request.Op.IsAdministrative()
 	c.wantsLeader = mayNeedLeader(&request)
 	e.stepMachine(core.Input{Kind: core.InputRequest, Request: request})
 	e.current = nil
@@ -97,7 +99,8 @@ func (e *engine) abandonCalls() {
 func (e *engine) deliverResponse(response *core.Response) {
 	c := e.current
 	if c == nil || c.id != response.ID {
-		if c = e.calls[response.ID]; c == nil {
+		c = e.calls[response.ID]
+		if c == nil {
 			return // the client is gone
 		}
 	}

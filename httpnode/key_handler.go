@@ -77,7 +77,9 @@ func (k *keyHandler) serveKeyRequest(w http.ResponseWriter, r *http.Request, req
 	traceMachineCall(w, &req.request, c)
 	setLeaderHeader(w, c)
 	req.session.setResponseCookie(w, r, c.response.Token)
-	if s := c.response.Status; s == wire.StatusCreated || s == wire.StatusReplaced || s == wire.StatusUnconfirmed && request.Op == wire.OpPut {
+	status := c.response.Status
+	isUnconfirmedPut := status == wire.StatusUnconfirmed && request.Op == wire.OpPut
+	if status == wire.StatusCreated || status == wire.StatusReplaced || isUnconfirmedPut {
 		setETag(w, req.request.Value)
 	}
 	k.writeKeyResponse(w, r, &req.request, c, nil, nil)
@@ -132,7 +134,8 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 		return false
 	}
 	opts.parseQueryAndHeaders(k.engine, r, request, &req.session)
-	request.TTL, request.If = opts.ttl, opts.cond
+	request.TTL = opts.ttl
+	request.If = opts.cond
 	action := wire.Delete
 	if request.Op == wire.OpPut {
 		action = wire.Put
@@ -155,7 +158,8 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 		opts.applyToWrite(&req.Write)
 	}
 	if isCommand { // unlike an idempotency key, these options are not known before the body is read
-		if f = changeEstimator; !req.memory.TryGrow(f.estimateRequest(req)) {
+		f = changeEstimator
+		if !req.memory.TryGrow(f.estimateRequest(req)) {
 			writeBodyError(w, r, errBodyBusy)
 			return false
 		}
@@ -196,7 +200,9 @@ func hybridToWallTime(t hlc.Time) time.Time {
 
 // writeKeyResponse writes the HTTP response to a request on one key, whether the request succeeded or failed. change
 // and outcome are nil unless the request was submitted as a wire.Write.
-func (k *keyHandler) writeKeyResponse(w http.ResponseWriter, r *http.Request, request *core.Request, c *machineCall, change *wire.Change, outcome *wire.Outcome) {
+func (k *keyHandler) writeKeyResponse(
+	w http.ResponseWriter, r *http.Request, request *core.Request, c *machineCall, change *wire.Change, outcome *wire.Outcome,
+) {
 	response := &c.response
 	buf := getBuffer()
 	defer putBuffer(buf)

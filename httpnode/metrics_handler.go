@@ -17,7 +17,11 @@ const maxScrapes = 4
 // newMetricsHandler serves the metrics of a node, of its process and of the Go runtime.
 func (n *Node) newMetricsHandler() httprouter.Handle {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(metricsCollector{n}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(
+		metricsCollector{n},
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
 	handler := promhttp.HandlerFor(registry, promhttp.HandlerOpts{
 		ErrorHandling:       promhttp.ContinueOnError,
 		ErrorLog:            slog.NewLogLogger(n.logger.Handler(), slog.LevelWarn),

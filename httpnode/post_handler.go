@@ -106,7 +106,8 @@ func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, re
 	if isConditional(r.Header) {
 		opts.recordError("The headers If-Match and If-None-Match do not apply to a transaction; set if-match or if-none-match on a change")
 	}
-	if opts.parseQueryAndHeaders(k.engine, r, &req.request, &req.session); opts.ttl != 0 {
+	opts.parseQueryAndHeaders(k.engine, r, &req.request, &req.session)
+	if opts.ttl != 0 {
 		opts.recordError("ttl does not apply to a whole transaction; set it on a change")
 	} else if opts.keepTTL {
 		opts.recordError("keep-ttl does not apply to a whole transaction; set it on a change")
@@ -118,14 +119,17 @@ func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, re
 
 // validateAndCopyChanges checks the options and the total size of a POST, and copies the parsed changes out of the body
 // into req. On failure it writes the error response and returns false.
-func (k *keyHandler) validateAndCopyChanges(w http.ResponseWriter, r *http.Request, opts *requestOptions, req *keyRequest, drafts []parsedChange) bool {
+func (k *keyHandler) validateAndCopyChanges(
+	w http.ResponseWriter, r *http.Request, opts *requestOptions, req *keyRequest, drafts []parsedChange,
+) bool {
 	size := 0
 	req.Changes = make([]wire.Change, len(drafts))
 	for i := range drafts {
 		req.Changes[i] = drafts[i].Change
 		size += drafts[i].valueSize()
 	}
-	if opts.applyToWrite(&req.Write); !opts.validateOrSendError(w, r) {
+	opts.applyToWrite(&req.Write)
+	if !opts.validateOrSendError(w, r) {
 		return false
 	}
 	switch {

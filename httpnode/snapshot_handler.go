@@ -45,8 +45,10 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 		writeError(w, r, http.StatusBadRequest, fmt.Sprintf("The query is %.100q; only one URL-encoded prefix is allowed", r.URL.RawQuery))
 		return
 	}
-	e, prefix := h.node.engine, snapshotKeyPrefix(r, params)
-	reason, c := e.notServingReason(), e.currentConfiguration()
+	e := h.node.engine
+	prefix := snapshotKeyPrefix(r, params)
+	reason := e.notServingReason()
+	c := e.currentConfiguration()
 	if err := e.checkNoRestore(); err != nil {
 		reason = err.Error()
 	}
