@@ -168,7 +168,8 @@ func (c *Config[M]) validate() error {
 	case !c.Network.Latency.valid() || c.Network.Jitter < 0:
 		return errors.New("netsim: Config.Network needs 0 <= Latency.Min <= Latency.Max and 0 <= Jitter")
 	case !c.Network.Loss.valid() || !c.Network.Duplicate.valid():
-		return fmt.Errorf("netsim: the probabilities Config.Network.Loss and Duplicate must be at most 1, got %v and %v", c.Network.Loss, c.Network.Duplicate)
+		return fmt.Errorf("netsim: the probabilities Config.Network.Loss and Duplicate must be at most 1, got %v and %v",
+			c.Network.Loss, c.Network.Duplicate)
 	case !c.Disk.Sync.valid() || !c.Disk.Write.valid():
 		return errors.New("netsim: the latency ranges Config.Disk.Sync and Config.Disk.Write must each satisfy 0 <= Min <= Max")
 	}

@@ -147,7 +147,8 @@ func (w *World[M]) beginFault(index int32) {
 	f := &w.faults[index]
 	w.begun++
 	f.number = w.begun
-	f.began, f.cuts = w.now, f.Kind.info().cuts
+	f.began = w.now
+	f.cuts = f.Kind.info().cuts
 	w.recordFault(eventBegin, index, "begins: ")
 	for p := range w.processesHitBy(f) {
 		switch f.Kind {

@@ -52,7 +52,8 @@ func (w *World[M]) linkBetween(from, to NodeID) *link {
 // the next call.
 func (w *World[M]) faultsOnMessage(l *link, from, to NodeID, m *M) []int32 {
 	if l.changes != w.changes {
-		l.changes, l.faults = w.changes, l.faults[:0]
+		l.changes = w.changes
+		l.faults = l.faults[:0]
 		l.hasClasses = false
 		for _, i := range w.active[ofLinks] {
 			if f := &w.faults[i]; f.affectsLink(w.hostOf(from), w.hostOf(to)) {
@@ -243,9 +244,14 @@ func (w *World[M]) deliverAgain(from, to NodeID, m M, index, sum uint64, at Time
 func (w *World[M]) queueDelivery(from, to NodeID, m *M, index, sum uint64, at Time) {
 	slot := w.takeSlot(eventDeliver)
 	e := &w.events[slot]
-	e.kind, e.arrived, e.node, e.from = eventDeliver, false, to, from
-	e.boot, e.slowed = 0, 0
-	e.seen, e.index = w.begun, index
+	e.kind = eventDeliver
+	e.arrived = false
+	e.node = to
+	e.from = from
+	e.boot = 0
+	e.slowed = 0
+	e.seen = w.begun
+	e.index = index
 	e.sum = sum
 	e.message = *m
 	w.queue.push(at, slot)
@@ -263,7 +269,8 @@ func (w *World[M]) handleArrival(slot int32) dispatchResult {
 			}
 			e = &w.events[slot] // a duplicate may have reallocated the table
 		}
-		e.arrived, e.boot = true, p.boot
+		e.arrived = true
+		e.boot = p.boot
 	}
 	if !p.isUpSinceBoot(e.boot) || p.exiting {
 		w.countMessageLostToCrash(e.node)

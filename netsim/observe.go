@@ -164,16 +164,21 @@ func (w *World[M]) observeEvent(slot int32) {
 	switch e.kind {
 	case eventStart:
 		p := &w.nodes[e.node]
-		o.Kind, o.text = Started, p.describeStart
+		o.Kind = Started
+		o.text = p.describeStart
 	case eventDeliver:
 		message := e.message
-		o.Kind, o.Peer, o.Sent = Arrived, e.from, w.observer.message.at
+		o.Kind = Arrived
+		o.Peer = e.from
+		o.Sent = w.observer.message.at
 		o.text = func() string { return w.describe(message) }
 	case eventWake:
-		o.Kind, o.Cause = Woke, w.observer.timers[e.node]
+		o.Kind = Woke
+		o.Cause = w.observer.timers[e.node]
 	case eventSync, eventSynced:
 		upTo := e.index
-		o.Kind, o.text = Synced, func() string { return "records up to " + strconv.FormatUint(upTo, 10) }
+		o.Kind = Synced
+		o.text = func() string { return "records up to " + strconv.FormatUint(upTo, 10) }
 	default: // other events are observed where they are handled
 		return
 	}
@@ -225,7 +230,8 @@ func (w *World[M]) observeCrash(id NodeID, kind FaultKind) {
 // faultKeepingNodeDown returns the newest active fault that keeps a node down. It returns NoFault if there is none,
 // because the node has restarted or has not started yet.
 func (w *World[M]) faultKeepingNodeDown(id NodeID) int {
-	newest, index := uint64(0), NoFault
+	newest := uint64(0)
+	index := NoFault
 	for i := range w.faults {
 		f := &w.faults[i]
 		down := f.hasCrashed(id)
@@ -235,7 +241,8 @@ func (w *World[M]) faultKeepingNodeDown(id NodeID) int {
 		default:
 		}
 		if down && f.number > newest && f.ended == 0 {
-			newest, index = f.number, i
+			newest = f.number
+			index = i
 		}
 	}
 	return index

@@ -60,12 +60,20 @@ func (p *process[M]) isUpSinceBoot(boot uint64) bool { return p.up && p.boot == 
 
 // bootNode creates the state machine of process p by calling Config.Boot.
 func (w *World[M]) bootNode(p *process[M]) {
-	boot := Boot[M]{ID: p.id, Names: w.config.Names, Count: int(p.boot), Wiped: p.wiped, Ended: p.ended, Random: w.keys.boot.At(uint64(p.id), p.boot)}
+	boot := Boot[M]{
+		ID:     p.id,
+		Names:  w.config.Names,
+		Count:  int(p.boot),
+		Wiped:  p.wiped,
+		Ended:  p.ended,
+		Random: w.keys.boot.At(uint64(p.id), p.boot),
+	}
 	boot.Unmounted = p.unmounted != nil
 	if (p.boot > 0 || p.disk.appendedPosition() > 0) && !p.wiped {
 		boot.Records = p.disk.records()
 		boot.Position = p.disk.appendedPosition()
-		boot.Synced, boot.Torn = p.disk.reportedDurable, slices.Clone(p.disk.torn)
+		boot.Synced = p.disk.reportedDurable
+		boot.Torn = slices.Clone(p.disk.torn)
 		boot.Crashed = p.node
 	}
 	node := w.config.Boot(boot)
@@ -76,7 +84,9 @@ func (w *World[M]) bootNode(p *process[M]) {
 	p.syncer, _ = node.(Syncer[M])
 	p.disk.torn = p.disk.torn[:0]
 	p.boot++
-	p.booted, p.wiped, p.ended = true, false, false
+	p.booted = true
+	p.wiped = false
+	p.ended = false
 }
 
 // handleStart starts a node's process. It first creates the node's state machine, unless New has already done so.

@@ -84,12 +84,15 @@ func (w *World[M]) traceLostMessage(from, to NodeID, m *M, by int32) {
 	if !w.tracing {
 		return
 	}
-	fault, why := int(by), "by a fault"
+	fault := int(by)
+	why := "by a fault"
 	switch by {
 	case lostByNetwork:
-		fault, why = NoFault, "by the network"
+		fault = NoFault
+		why = "by the network"
 	case lostByIntercept:
-		fault, why = NoFault, "by the monitor"
+		fault = NoFault
+		why = "by the monitor"
 	}
 	if w.observer != nil {
 		w.observeLostMessage(from, to, *m, fault, why)

@@ -176,11 +176,14 @@ func (l waitList) isArmed(now Time) bool { return len(l) > 0 && l[0].since <= no
 // awaitTrigger adds the fault with the given index to the list for its kind of trigger.
 func (w *World[M]) awaitTrigger(index int32) {
 	when := &w.faults[index].When
-	list, name := &w.awaitingProbe, when.Probe
+	list := &w.awaitingProbe
+	name := when.Probe
 	if class, ok := strings.CutPrefix(when.Probe, PointSent); ok {
-		list, name = &w.awaitingSend, class
+		list = &w.awaitingSend
+		name = class
 	} else if class, ok := strings.CutPrefix(when.Probe, PointReceived); ok {
-		list, name = &w.awaitingReceipt, class
+		list = &w.awaitingReceipt
+		name = class
 	}
 	at := len(*list)
 	for at > 0 && (*list)[at-1].since > when.Since {

@@ -17,7 +17,8 @@ func (w *World[M]) unmountDisk(p *process[M]) {
 	w.crashProcess(p, Unmount)
 	p.unmounted = &unmountedDisk[M]{disk: p.disk, node: p.node, wiped: p.wiped, ended: p.ended, faults: 1}
 	p.disk = disk{syncs: p.disk.syncs, tears: p.disk.tears}
-	p.wiped, p.booted = true, false
+	p.wiped = true
+	p.booted = false
 	w.scheduleRestart(p)
 }
 
@@ -29,8 +30,11 @@ func (w *World[M]) remountDisk(p *process[M]) {
 		return
 	}
 	w.crashProcess(p, Unmount)
-	p.disk, p.node = own.disk, own.node
-	p.wiped, p.ended = own.wiped, own.ended
-	p.unmounted, p.booted = nil, false
+	p.disk = own.disk
+	p.node = own.node
+	p.wiped = own.wiped
+	p.ended = own.ended
+	p.unmounted = nil
+	p.booted = false
 	w.scheduleRestart(p)
 }

@@ -44,7 +44,8 @@ func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string)
 		if !ok || len(sent) > 1 {
 			return nil, unauthorized("Malformed Authorization header: send it once, in the form Bearer SECRET")
 		}
-		if client = clients.Authenticate(secret); client == nil {
+		client = clients.Authenticate(secret)
+		if client == nil {
 			return nil, unauthorized("Unknown client secret")
 		}
 	}

@@ -60,9 +60,11 @@ func redactMessage(mask hidden.Mask, message *wire.Message) *wire.Message {
 		masked.Body = &b
 	case *wire.LogAppend:
 		if body.Entry != nil {
-			b, entry := *body, *body.Entry
+			b := *body
+			entry := *body.Entry
 			entry.Versions = mask.Versions(entry.Versions)
-			b.Entry, masked.Body = &entry, &b
+			b.Entry = &entry
+			masked.Body = &b
 		}
 	case *wire.Forward:
 		b := *body

@@ -165,7 +165,8 @@ func (p *Replayer) Step() (err error) {
 // decodeInput decodes an input that Writer.RecordInput encoded, into p.Input.
 func (p *Replayer) decodeInput(payload []byte) error {
 	r := codec.NewReader(payload)
-	first, second := r.Byte(), byte(0)
+	first := r.Byte()
+	second := byte(0)
 	if first&inputRecords != 0 {
 		second = r.Byte()
 	}
@@ -181,11 +182,19 @@ func (p *Replayer) decodeInput(payload []byte) error {
 	p.last.wall += unzigzag(r.Uint())
 	p.last.durable += core.Position(unzigzag(r.Uint()))
 	p.Input = core.Input{
-		Kind: cmp.Or(core.InputKind(first&kindMask), core.InputLoaded),
-		Full: first&inputDiskFull != 0, Memory: core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
-		Snapshotting: first&inputSnapshotting != 0, Records: core.RecordPressure(second % (1 << shareShift)), Disk: core.DiskPressure(second &^ hasUnsentReplies >> diskShift),
-		Wall: p.last.wall, Mono: p.last.mono, Durable: p.last.durable, OverShare: share, UnsentReplyBytes: unsent,
-		StoreBytes: p.budget.store, ValueBytes: p.budget.values,
+		Kind:             cmp.Or(core.InputKind(first&kindMask), core.InputLoaded),
+		Full:             first&inputDiskFull != 0,
+		Memory:           core.MemoryPressure(first &^ inputDiskFull >> memoryShift),
+		Snapshotting:     first&inputSnapshotting != 0,
+		Records:          core.RecordPressure(second % (1 << shareShift)),
+		Disk:             core.DiskPressure(second &^ hasUnsentReplies >> diskShift),
+		Wall:             p.last.wall,
+		Mono:             p.last.mono,
+		Durable:          p.last.durable,
+		OverShare:        share,
+		UnsentReplyBytes: unsent,
+		StoreBytes:       p.budget.store,
+		ValueBytes:       p.budget.values,
 	}
 	switch p.Input.Kind {
 	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:

@@ -61,7 +61,8 @@ func (r *replica) gapsAt(key string) (gaps []Gap) {
 
 // mayLackPendingWrites reports whether a gap may hold log entries or imports, which lie between these two records.
 func (r *replica) mayLackPendingWrites() bool {
-	from, end := string(core.ConfigurationRecordKey()), string(core.IncarnationRecordKey())
+	from := string(core.ConfigurationRecordKey())
+	end := string(core.IncarnationRecordKey())
 	return slices.ContainsFunc(r.Gaps, func(g Gap) bool { return g.From < end && from < g.End })
 }
 

@@ -190,7 +190,8 @@ func (p *Plan) isOnlyBehindGaps(key string, copies []*store.Version) bool {
 // Only tombstones up to the watermark are dropped. That test also protects the writes of a node that was rolled back,
 // whose sequence numbers other replicas have seen on different writes.
 func (p *Plan) isSuperseded(i int, copies []*store.Version) (result certainty) {
-	v, source := copies[i], p.replicas[i]
+	v := copies[i]
+	source := p.replicas[i]
 	slot := shard.SlotOf(v.Key)
 	for j, r := range p.replicas {
 		current := copies[j]

@@ -181,13 +181,16 @@ func (p *Plan) addDirectory(replicas []*replica) error {
 			p.Report.warn("%s is left out, because it belongs to the earlier cluster %016x; to recover that cluster, pass this path instead", r.Path, uint64(c.Cluster))
 			continue
 		case p.newest != nil && c.Cluster != p.newest.Cluster:
-			return fmt.Errorf("%w: %s to %016x, and %s to %016x", ErrMixedClusters, p.firstMember().Path, uint64(p.newest.Cluster), r.Path, uint64(c.Cluster))
+			return fmt.Errorf("%w: %s to %016x, and %s to %016x",
+				ErrMixedClusters, p.firstMember().Path, uint64(p.newest.Cluster), r.Path, uint64(c.Cluster))
 		default:
-			if first = r; p.newest == nil || c.Index > p.newest.Index {
+			first = r
+			if p.newest == nil || c.Index > p.newest.Index {
 				p.newest = c
 			}
 		}
-		p.replicas, p.Clock = append(p.replicas, r), max(p.Clock, r.Clock)
+		p.replicas = append(p.replicas, r)
+		p.Clock = max(p.Clock, r.Clock)
 	}
 	return nil
 }

@@ -92,7 +92,8 @@ func (r *replica) add(record core.Record) error {
 		return r.addImport(record)
 	}
 	r.readable++
-	r.latest, r.Clock = r.latest.Raise(v.Dot), max(r.Clock, v.Clock())
+	r.latest = r.latest.Raise(v.Dot)
+	r.Clock = max(r.Clock, v.Clock())
 	if len(openRecords(v)) > 0 {
 		r.open = append(r.open, v.Key)
 	}
@@ -171,7 +172,8 @@ const (
 
 // hasSeen reports whether r has applied all writes of v, which is a version of the replica source.
 func (r *replica) hasSeen(v *store.Version, source *replica) certainty {
-	result, slot := seen, shard.SlotOf(v.Key)
+	result := seen
+	slot := shard.SlotOf(v.Key)
 	for _, dot := range v.Writes(nil) {
 		switch {
 		case r.Applied.At(slot).Covers(dot):

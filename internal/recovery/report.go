@@ -88,7 +88,8 @@ func (f *findings) add(p *Plan, k *mergedKey) {
 			p.Report.addStaleRange("", firstVersion+k.key, firstVersion+k.key+"\x00")
 		}
 		if k.doubtful {
-			if f.doubtful++; len(f.examples) < maxExamples {
+			f.doubtful++
+			if len(f.examples) < maxExamples {
 				f.examples = append(f.examples, strconv.Quote(k.key))
 			}
 		}
@@ -150,7 +151,8 @@ func (p *Plan) assignment(id causal.ReplicaID) *view.Assignment {
 // describe completes p.Report.
 func (p *Plan) describe(found *findings) {
 	report := &p.Report
-	report.Time, report.Keys = wallTime(p.Clock), found.keys
+	report.Time = wallTime(p.Clock)
+	report.Keys = found.keys
 	defer report.warnOfStaleRanges()
 	for _, r := range p.replicas {
 		d := p.describeDisk(r)
@@ -241,7 +243,8 @@ func (p *Plan) describeDisk(r *replica) Disk {
 	d := Disk{Path: r.Path, Time: wallTime(r.Clock)}
 	if c := r.Configuration; c != nil && c.MemberOf(r.Incarnation) >= 0 {
 		member := &c.Members[c.MemberOf(r.Incarnation)]
-		if d.Address = member.Address; member.Shard != 0 {
+		d.Address = member.Address
+		if member.Shard != 0 {
 			d.Shard = member.Shard.String()
 		}
 	}

@@ -117,7 +117,9 @@ func (c *caller) Receive(now netsim.Clock, _ netsim.NodeID, m message, out *outb
 	if done == nil || c.run.calls[m.ID-1] != done { // a duplicate
 		return
 	}
-	c.pending, done.returned, done.reply = nil, now.Mono, new(remote.Reply)
+	c.pending = nil
+	done.returned = now.Mono
+	done.reply = new(remote.Reply)
 	if err := json.Unmarshal([]byte(m.Body), done.reply); err != nil {
 		panic(fmt.Errorf("decoding the result of %s: %w", done.name, err))
 	}
@@ -133,7 +135,13 @@ func (c *caller) Receive(now netsim.Clock, _ netsim.NodeID, m message, out *outb
 func (c *caller) finalReads() []lab.Operation {
 	all := []lab.Operation{}
 	add := func(node int, setting client.Consistency, r workload.Request) {
-		all = append(all, lab.Operation{Client: c.index, Number: finalNumber + len(all), Node: node, Timeout: patience, Request: request{Request: r, setting: setting}})
+		all = append(all, lab.Operation{
+			Client:  c.index,
+			Number:  finalNumber + len(all),
+			Node:    node,
+			Timeout: patience,
+			Request: request{Request: r, setting: setting},
+		})
 	}
 	switch {
 	case c.run.runsPatterns():
@@ -152,7 +160,11 @@ func (c *caller) finalReads() []lab.Operation {
 			add(node, client.Available, workload.Request{Kind: workload.List, Aside: true})
 		}
 		for _, key := range workload.Keys() {
-			add(0, "", workload.Request{Kind: workload.Write, ID: workload.AutoID, Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}}})
+			add(0, "", workload.Request{
+				Kind:    workload.Write,
+				ID:      workload.AutoID,
+				Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}},
+			})
 		}
 		add(0, client.Strong, workload.Request{Kind: workload.Read, Keys: workload.Keys()})
 		add(members[0], "", workload.Request{Kind: workload.Snapshot})
@@ -162,17 +174,21 @@ func (c *caller) finalReads() []lab.Operation {
 
 // newCall returns the call for an operation, or nil if the operation depends on one that has not happened.
 func (c *caller) newCall(o *lab.Operation) *call {
-	r, planned := c.run, o.Request.(request)
+	r := c.run
+	planned := o.Request.(request)
 	next := &call{name: o.Name(&r.cast), client: c.index, node: -1}
-	next.Consistency, next.Timeout = planned.setting, o.Timeout.Duration()
+	next.Consistency = planned.setting
+	next.Timeout = o.Timeout.Duration()
 	next.Canceled = planned.canceled
 	next.Revisions = r.usesRevisions()
 	next.afterUpgrade = !r.operator.hasOlderFormats()
 	switch planned.Kind {
 	case workload.Read:
-		next.Method, next.Keys = remote.Read, planned.Keys
+		next.Method = remote.Read
+		next.Keys = planned.Keys
 	case workload.List:
-		next.Method, next.Range = remote.List, client.Range{After: planned.After, End: planned.End, Limit: planned.Limit, Reverse: planned.Reversed}
+		next.Method = remote.List
+		next.Range = client.Range{After: planned.After, End: planned.End, Limit: planned.Limit, Reverse: planned.Reversed}
 		next.Delimiter = planned.Delimiter
 	case workload.Watch:
 		next.Method = remote.Watch
@@ -181,15 +197,18 @@ func (c *caller) newCall(o *lab.Operation) *call {
 	case workload.Snapshot:
 		next.Method = remote.Backup
 	default:
-		if next.Pattern = patternOf(planned.Kind); next.Pattern != "" {
+		next.Pattern = patternOf(planned.Kind)
+		if next.Pattern != "" {
 			next.Method = remote.Run
 		} else if !c.completeWrite(next, &planned) {
 			return nil
 		}
 	}
 	// Such a call cannot succeed, so it should not hold up the client.
-	if planned.Changes = next.Changes; planned.needsCurrentRelease() && r.operator.hasOlderFormats() {
-		next.tooEarly, next.Timeout = true, min(next.Timeout, (second/5).Duration())
+	planned.Changes = next.Changes
+	if planned.needsCurrentRelease() && r.operator.hasOlderFormats() {
+		next.tooEarly = true
+		next.Timeout = min(next.Timeout, (second / 5).Duration())
 	}
 
 	next.Store = remote.Store{Name: r.cast.Clients[c.index], Nodes: r.addresses(), TLS: r.operator.clientsUseTLS}
@@ -208,7 +227,8 @@ func (c *caller) newCall(o *lab.Operation) *call {
 	if planned.Fresh {
 		c.session = r.newSession()
 	}
-	if next.Session = c.session; inspectsNode {
+	next.Session = c.session
+	if inspectsNode {
 		next.Session = r.newSession()
 	}
 	next.hasToken = slices.ContainsFunc(r.calls, func(other *call) bool { return other.Session == next.Session })

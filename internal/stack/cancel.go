@@ -26,7 +26,15 @@ func (s Scenario) drawCancel(number uint64) lab.Case {
 	seed := netsim.Seed(number)
 	draw := seed.Stream("cancel")
 	c := lab.Case{Seed: number, Phases: lab.Phases{ChaosEnd: end, Settled: end + settleTime, End: end + overtime}}
-	shape := workload.Shape{Nodes: s.nodes, From: workloadStart, To: end, Round: roundLength, Probe: end, Heals: end, Consistency: workload.AllSettings}
+	shape := workload.Shape{
+		Nodes:       s.nodes,
+		From:        workloadStart,
+		To:          end,
+		Round:       roundLength,
+		Probe:       end,
+		Heals:       end,
+		Consistency: workload.AllSettings,
+	}
 	for _, o := range s.adaptOperations(&draw, workload.Generate(seed, shape), end) {
 		r := o.Request.(request)
 		// A transaction may have to wait for the locks of the node that hangs.

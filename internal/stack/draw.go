@@ -54,7 +54,10 @@ func (s Scenario) Draw(number uint64) lab.Case {
 		schedule = slices.DeleteFunc(schedule, func(f netsim.Fault) bool {
 			return undisturbed || f.At+f.For >= heals || f.Kind == netsim.Wipe && s.procedure == replace // one lost disk is the limit
 		})
-		heals, shape.Probe, shape.Heals, shape.Failing = faultsEnd, faultsEnd, faultsEnd, 0
+		heals = faultsEnd
+		shape.Probe = faultsEnd
+		shape.Heals = faultsEnd
+		shape.Failing = 0
 	}
 	if draw.Below(6) == 0 {
 		shape.Consistency = workload.Strong
@@ -147,47 +150,62 @@ func (s Scenario) adaptOperations(draw *netsim.Stream, planned []lab.Operation, 
 	waits := false // the previous operation was a Wait
 	for _, o := range planned {
 		r := request{Request: o.Request.(workload.Request)}
-		r.waits, waits = waits && acquisition(r.Changes) != nil, r.Kind == workload.Wait
+		r.waits = waits && acquisition(r.Changes) != nil
+		waits = r.Kind == workload.Wait
 		switch {
 		case r.Kind == workload.Wait, r.Kind == workload.Resend && r.Stream:
 			continue
 		case r.Quorum && (r.Kind != workload.Write || draw.Below(4) > 0):
-			r.setting, r.Quorum = client.Strong, false
+			r.setting = client.Strong
+			r.Quorum = false
 		case !r.Default && !onlyCommands && r.Kind != workload.Snapshot && r.Kind != workload.Reshard:
 			r.setting = client.Available
 		}
 		if r.Kind == workload.Write && (r.ID == "" && onlyCommands || r.ID != "" && acquisition(r.Changes) != nil) {
 			r.ID = workload.AutoID
 		}
-		r.Default, r.Garbled = false, false
-		r.Stream, r.Shared = false, false
+		r.Default = false
+		r.Garbled = false
+		r.Stream = false
+		r.Shared = false
 		// The workload gives up early at a broken node, but the Go client has to leave it.
 		failsOver := o.At >= probe && r.Kind != workload.Watch && r.Kind != workload.Snapshot && r.Concern != "all" && !r.Aside
-		if o.Request = r; failsOver || o.Timeout == workload.LongTimeout && !r.Once {
+		o.Request = r
+		if failsOver || o.Timeout == workload.LongTimeout && !r.Once {
 			o.Timeout = patience
 		}
 		if r.waits && draw.Below(2) == 0 { // long enough for the lease to expire
 			o.Timeout = max(o.Timeout, workload.LongTimeout/2)
 		}
 		if r.isForOperator() {
-			o.Client, o.Number = operatorClient, len(operator)
+			o.Client = operatorClient
+			o.Number = len(operator)
 			operator = append(operator, o)
 			continue
 		}
 		all = append(all, o)
 		// Another process repeats some writes, while the procedure has given the nodes different settings or releases.
 		if s.procedure != "" && r.Kind == workload.Write && r.ID != "" && r.ID != workload.AutoID && draw.Below(2) == 0 {
-			o.Number, o.Node = repeatNumber+o.Number, int(draw.Below(uint64(s.nodes)))
+			o.Number = repeatNumber + o.Number
+			o.Node = int(draw.Below(uint64(s.nodes)))
 			o.Request = request{Request: workload.Request{Kind: workload.Resend, ID: r.ID}}
 			all = append(all, o)
 		}
 	}
 	if draw.Below(2) == 0 {
-		all = append(all, lab.Operation{Client: followerClient, At: workloadStart, Timeout: second, Request: request{Request: workload.Request{Kind: follow}}})
+		all = append(all, lab.Operation{
+			Client:  followerClient,
+			At:      workloadStart,
+			Timeout: second,
+			Request: request{Request: workload.Request{Kind: follow}},
+		})
 	}
 	if s.procedure != "" {
 		operator = append(operator, lab.Operation{
-			Client: operatorClient, At: workloadStart + draw.Between(0, 3*second), Node: int(draw.Below(uint64(s.nodes))), Timeout: patience,
+			Client:  operatorClient,
+			At:      workloadStart + draw.Between(0, 3*second),
+			Node:    int(draw.Below(uint64(s.nodes))),
+			Timeout: patience,
 			Request: request{Request: workload.Request{Kind: s.procedure}},
 		})
 	}

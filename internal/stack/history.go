@@ -178,14 +178,19 @@ func (c *call) forOracle() oracle.Call {
 		c.convertRead(&o)
 		return o
 	}
-	o.Changes, o.ID, o.Majority, o.RequireQuorum = c.Changes, c.ID, c.Concern != "", c.isCommand()
+	o.Changes = c.Changes
+	o.ID = c.ID
+	o.Majority = c.Concern != ""
+	o.RequireQuorum = c.isCommand()
 	if o.Status == oracle.Unconfirmed && c.reply.Results == nil { // the oracle needs to know whether the key existed
 		o.Status = oracle.Unknown
 	}
 	if !o.Status.Definite() {
 		return o
 	}
-	if o.Replayed, o.Commit = c.lastResponse().Replayed, oracle.NotCommitted; c.reply.Committed {
+	o.Replayed = c.lastResponse().Replayed
+	o.Commit = oracle.NotCommitted
+	if c.reply.Committed {
 		o.Commit = oracle.Committed
 	}
 	for i, got := range c.reply.Results {
@@ -204,10 +209,13 @@ func (c *call) forOracle() oracle.Call {
 func sinceStart(t time.Time) netsim.Time { return netsim.Time(t.UnixNano() - netsim.DefaultEpoch) }
 
 func (c *call) convertRead(o *oracle.Call) {
-	strong, entries := c.Consistency == client.Strong, c.reply.Entries
-	o.Strong, o.Torn = strong && c.Method == remote.Read, c.reply.Torn
+	strong := c.Consistency == client.Strong
+	entries := c.reply.Entries
+	o.Strong = strong && c.Method == remote.Read
+	o.Torn = c.reply.Torn
 	o.Barrier = strong && c.Method == remote.List || c.Method == remote.Backup && !c.reply.Stale
-	if o.Keys = c.Keys; c.Method != remote.Read {
+	o.Keys = c.Keys
+	if c.Method != remote.Read {
 		listing := workload.Request{After: c.Range.After, End: c.Range.End, Reversed: c.Range.Reverse, Delimiter: c.Delimiter}
 		o.Keys = listing.ListedKeys()
 		o.Delimiter = c.Delimiter

@@ -85,7 +85,8 @@ func buildRelease(ctx context.Context, previous release.Release) (_ *program.Pro
 		archive, err = exec.CommandContext(ctx, "git", "-C", strings.TrimSpace(string(root)), "archive", previous.Commit).Output()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read release %v (commit %s) from the history; in a shallow clone, run git fetch --unshallow: %w", previous.Number, previous.Commit, err)
+		return nil, fmt.Errorf("cannot read release %v (commit %s) from the history; in a shallow clone, run git fetch --unshallow: %w",
+			previous.Number, previous.Commit, err)
 	}
 	dir, err := os.MkdirTemp("", "sequitur-previous-")
 	if err != nil {

@@ -45,7 +45,8 @@ const (
 
 // Text implements lab.Request.
 func (r request) Text() (ask, flags string) {
-	if ask, flags = r.Request.Text(); r.setting != "" {
+	ask, flags = r.Request.Text()
+	if r.setting != "" {
 		flags = strings.TrimSpace(flags + " " + settingFlag + string(r.setting))
 	}
 	if r.waits {
@@ -82,7 +83,8 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 		return found || flag == waitsFlag || flag == canceledFlag
 	})
 	var err error
-	if r.Kind = workload.Kind(strings.Join(words, " ")); s.runsPatterns() {
+	r.Kind = workload.Kind(strings.Join(words, " "))
+	if s.runsPatterns() {
 		if patternOf(r.Kind) == "" && r.Kind != rejoin {
 			return nil, fmt.Errorf("the operations of %s are lock, queue, claim, count, fan-out, jobs, audit and rejoin; got %q", s.name, r.Kind)
 		}

@@ -120,7 +120,8 @@ func (r *run) hiddenOneWayLinks() (cuts []netsim.FaultReport) {
 func (r *run) describeEarlyReadiness() string {
 	for _, restart := range r.operator.readyAlone {
 		if r.faultsDuring(restart.from, restart.to).None() {
-			return fmt.Sprintf("at %v, the restarted node %s was ready, although it heard no other member", restart.to, r.cast.Names[restart.node])
+			return fmt.Sprintf("at %v, the restarted node %s was ready, although it heard no other member",
+				restart.to, r.cast.Names[restart.node])
 		}
 	}
 	return ""

@@ -89,8 +89,10 @@ func (r *run) config() netsim.Config[message] {
 		r.machines[i].wanted = settings{off: i >= r.nodes, previous: r.procedure == upgrade}
 	}
 	r.names = newNameCaches(seed)
-	r.operator, r.limitsMemory = newOperator(r), r.hasMemoryFaults()
-	app, callers := netsim.Nodes(r.app()), netsim.FirstNodes(len(r.cast.Names)-1)&^netsim.FirstNodes(r.servers()+1)
+	r.operator = newOperator(r)
+	r.limitsMemory = r.hasMemoryFaults()
+	app := netsim.Nodes(r.app())
+	callers := netsim.FirstNodes(len(r.cast.Names)-1) &^ netsim.FirstNodes(r.servers()+1)
 	local := netsim.Range{Min: netsim.Microsecond, Max: netsim.Microsecond}
 	return netsim.Config[message]{
 		Seed: seed, Branches: r.Branches, Names: r.cast.Names, Schedule: r.Faults, ChaosEnd: r.ChaosEnd, End: r.End,
@@ -159,11 +161,14 @@ func (r *run) check(violation error) *lab.Failure {
 	if stopped, ok := errors.AsType[*netsim.Violation](violation); ok {
 		f := &lab.Failure{Kind: lab.KindInvariant, Name: "world", Explanation: stopped.Err.Error(), Plain: true}
 		if exit, ok := errors.AsType[program.Failure](stopped.Err); ok {
-			f.Name, f.Slow = exit.Rule(), exit.Slow()
+			f.Name = exit.Rule()
+			f.Slow = exit.Slow()
 		} else if stopped.Panic {
 			f = lab.NewPanicFailure(stopped.Err, stopped.Stack)
 		}
-		if f.At, f.Event = stopped.At, stopped.Event; stopped.Node != netsim.NoNode {
+		f.At = stopped.At
+		f.Event = stopped.Event
+		if stopped.Node != netsim.NoNode {
 			f.Where = r.world.Name(stopped.Node)
 		}
 		return f
@@ -171,7 +176,8 @@ func (r *run) check(violation error) *lab.Failure {
 	history, origins := r.history()
 	var safety *lab.Failure
 	if v := oracle.Check(history); v != nil {
-		if safety = (&lab.Failure{Kind: lab.KindHistory, Name: v.Rule, Explanation: v.Explanation}); v.Call >= 0 {
+		safety = (&lab.Failure{Kind: lab.KindHistory, Name: v.Rule, Explanation: v.Explanation})
+		if v.Call >= 0 {
 			safety = r.failure(v.Rule, origins[v.Call], v.Explanation)
 		}
 		if !v.Undecided {

@@ -123,7 +123,8 @@ func (s Scenario) Cast() lab.Cast {
 	}
 	c.Names = append(c.Names, "app")
 	for i := range operatorClient + 1 {
-		c.Names, c.Clients = append(c.Names, fmt.Sprintf("c%d", i+1)), append(c.Clients, workload.ClientName(i))
+		c.Names = append(c.Names, fmt.Sprintf("c%d", i+1))
+		c.Clients = append(c.Clients, workload.ClientName(i))
 	}
 	return c
 }
@@ -153,7 +154,8 @@ func Swarm(p *Programs) lab.System {
 		return all[slices.IndexFunc(all, func(s Scenario) bool { return s.name == name })]
 	}
 	basic := all[0]
-	outages, patterns := named(outagesName), named(patternsName)
+	outages := named(outagesName)
+	patterns := named(patternsName)
 	return swarm{basic, append(all, basic, outages, outages, outages, patterns, patterns)}
 }
 

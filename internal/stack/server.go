@@ -94,7 +94,9 @@ func (s *server) configure() {
 	if s.wanted.moves != s.running.moves {
 		r.names.move(s.id, r.nodes, r.world.Now())
 	}
-	if s.running, *s.process = s.wanted, *r.node; s.running.previous {
+	s.running = s.wanted
+	*s.process = *r.node
+	if s.running.previous {
 		*s.process = *r.previous
 	}
 	env := []string{"SOCKET_ADDRESS=" + r.address(int(s.id)), "VIEW=" + r.addresses(), "LOG_FORMAT=text"}
@@ -113,7 +115,10 @@ func (s *server) configure() {
 	if r.limitsMemory {
 		env = append(env, "MAX_MEMORY="+memoryLimit)
 	}
-	s.process.Env, s.process.Port, s.process.Files, s.process.Prints = env, port, s.files, s.noteOutput
+	s.process.Env = env
+	s.process.Port = port
+	s.process.Files = s.files
+	s.process.Prints = s.noteOutput
 }
 
 // outOfSpace matches the error with which kvnode exits after a write to a full disk, including the first writes of a new

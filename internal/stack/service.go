@@ -50,7 +50,12 @@ func (r *run) checkService() *lab.Failure {
 		switch healthy := fmt.Sprintf("a majority of each shard had been healthy and reachable for %v", recoveryTime); {
 		case c.reply == nil:
 			if c.invoked+netsim.Time(c.Timeout)+second < r.world.Now() {
-				return &lab.Failure{Kind: lab.KindHistory, Name: ruleEnds, Operation: c.operation, Explanation: fmt.Sprintf("%s has not returned, although its timeout was %v", c.name, c.Timeout)}
+				return &lab.Failure{
+					Kind:        lab.KindHistory,
+					Name:        ruleEnds,
+					Operation:   c.operation,
+					Explanation: fmt.Sprintf("%s has not returned, although its timeout was %v", c.name, c.Timeout),
+				}
 			}
 		case c.Method != remote.Run && c.returned > c.invoked+netsim.Time(c.Timeout)+second:
 			return r.failure(ruleEnds, c, fmt.Sprintf("%s has returned long after its timeout of %v", c.name, c.Timeout))
@@ -80,7 +85,11 @@ func (r *run) checkService() *lab.Failure {
 	case r.operator.admitted != "":
 		return &lab.Failure{Kind: lab.KindHistory, Name: ruleSecured, Explanation: r.operator.admitted}
 	case !r.operator.isDone():
-		return &lab.Failure{Kind: lab.KindHistory, Name: ruleEnds, Explanation: fmt.Sprintf("%v after the last fault, the operator still repeats %s", r.End-r.ChaosEnd, r.operator.waitsFor)}
+		return &lab.Failure{
+			Kind:        lab.KindHistory,
+			Name:        ruleEnds,
+			Explanation: fmt.Sprintf("%v after the last fault, the operator still repeats %s", r.End-r.ChaosEnd, r.operator.waitsFor),
+		}
 	case !r.isOver():
 		return &lab.Failure{Kind: lab.KindUndecided, Name: ruleEnds, Explanation: "the run ended before the final reads"}
 	}

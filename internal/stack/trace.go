@@ -241,7 +241,9 @@ func (r *run) count(result *lab.Result) {
 		count(CountFellBack, c.reply.FellBack)
 		count(CountBackups, c.Method == remote.Backup && c.succeeded())
 		if attempts := c.reply.Attempts; c.Changes != nil && len(attempts) > 1 {
-			count(CountRetried, slices.ContainsFunc(attempts[:len(attempts)-1], func(a remote.Attempt) bool { return a.Status == 0 || a.Code == string(client.Unknown) }))
+			count(CountRetried, slices.ContainsFunc(attempts[:len(attempts)-1], func(a remote.Attempt) bool {
+				return a.Status == 0 || a.Code == string(client.Unknown)
+			}))
 		}
 	}
 	result.Answered = int(result.Tally.At(CountSucceeded, 0))

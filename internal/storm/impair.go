@@ -11,8 +11,10 @@ func (s Storm) Impair(draw *netsim.Stream, nodes, neighbors netsim.NodeSet) []ne
 	others := s.Targets &^ nodes
 	both := func(f netsim.Fault, peers netsim.NodeSet) []netsim.Fault {
 		inbound, outbound := f, f
-		inbound.Nodes, inbound.Peers = peers, nodes
-		outbound.Nodes, outbound.Peers = nodes, peers
+		inbound.Nodes = peers
+		inbound.Peers = nodes
+		outbound.Nodes = nodes
+		outbound.Peers = peers
 		return []netsim.Fault{inbound, outbound}
 	}
 	block := netsim.Fault{Kind: netsim.Block}

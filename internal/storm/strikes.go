@@ -29,8 +29,10 @@ func (s Storm) Strike(draw *netsim.Stream, how Strike, when netsim.Trigger) nets
 	case how == Depose:
 		f.For = draw.Between(s.Timeout*3/4, s.Timeout*5/4)
 		mute := f
-		mute.Nodes, mute.Peers = netsim.Met, others
-		mute.When.After, mute.For = delay, f.For-delay
+		mute.Nodes = netsim.Met
+		mute.Peers = others
+		mute.When.After = delay
+		mute.For = f.For - delay
 		return netsim.Schedule{f, mute}
 	case how == Demote:
 		f.For = draw.Between(s.Timeout/8, s.Timeout*2/3)
@@ -38,7 +40,8 @@ func (s Storm) Strike(draw *netsim.Stream, how Strike, when netsim.Trigger) nets
 		return netsim.Schedule{f, {Kind: netsim.FillDisk, When: when, For: f.For, Nodes: netsim.Met}}
 	case how == Stall && draw.Below(3) > 0:
 		f.Kind = netsim.Clog
-		f.Nodes, f.Peers = netsim.Met, others
+		f.Nodes = netsim.Met
+		f.Peers = others
 	case how == Stall:
 		f = netsim.Fault{Kind: netsim.Pause, When: when, For: f.For, Nodes: netsim.Met}
 	case how == Crash:
@@ -61,7 +64,8 @@ func (s Storm) restartsAtSyncs(draw *netsim.Stream) (schedule netsim.Schedule) {
 		f.When = netsim.Trigger{Probe: netsim.PointSynced, By: s.Targets, Skip: uint32(draw.Below(step))}
 		f.When.Since = between(draw, s.Begin, s.End)
 		if draw.Below(3) == 0 {
-			f.Kind, f.When.Probe = pick(draw, netsim.Crash, netsim.Tear), netsim.PointWriting
+			f.Kind = pick(draw, netsim.Crash, netsim.Tear)
+			f.When.Probe = netsim.PointWriting
 		}
 		if cutsPower && draw.Below(2) == 0 {
 			f.Nodes = s.Targets

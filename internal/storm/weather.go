@@ -4,7 +4,8 @@ import "github.com/sequitur-kv/sequitur/netsim"
 
 // lasting applies a link fault to all links between the targets, for the whole storm.
 func (s Storm) lasting(f netsim.Fault) netsim.Fault {
-	f.Nodes, f.Peers = s.Targets, s.Targets
+	f.Nodes = s.Targets
+	f.Peers = s.Targets
 	f.At, f.For = s.Begin, s.End-s.Begin
 	return f
 }

@@ -28,7 +28,9 @@ func NewCapsule(system System, r *Result) Capsule {
 
 // Expect sets the capsule's expected result to r.
 func (c *Capsule) Expect(r *Result) {
-	c.Verdict, c.Rule, c.Digest = r.Verdict, r.Failure.Rule(), r.Digest
+	c.Verdict = r.Verdict
+	c.Rule = r.Failure.Rule()
+	c.Digest = r.Digest
 	c.Release = c.currentRelease()
 }
 
@@ -62,11 +64,13 @@ func (c *Capsule) DescribeMismatch(r *Result, verdictOnly bool) string {
 	remover, _ := c.System.(RuleRemover)
 	switch {
 	case remover != nil && remover.HasRemoved(c.Rule):
-		return fmt.Sprintf("the expected rule %s has been removed, so this run cannot show whether that failure is fixed; got %q", c.Rule, verdictText(r.Verdict, rule))
+		return fmt.Sprintf("the expected rule %s has been removed, so this run cannot show whether that failure is fixed; got %q",
+			c.Rule, verdictText(r.Verdict, rule))
 	case r.Verdict != c.Verdict || rule != c.Rule:
 		return fmt.Sprintf("expected %q, got %q", verdictText(c.Verdict, c.Rule), verdictText(r.Verdict, rule))
 	case c.Digest != 0 && r.Digest != c.Digest && !verdictOnly && !c.IsFromOtherRelease():
-		return fmt.Sprintf("same verdict, but the digest is %016x instead of %016x: the code or the capsule has changed", r.Digest, c.Digest)
+		return fmt.Sprintf("same verdict, but the digest is %016x instead of %016x: the code or the capsule has changed",
+			r.Digest, c.Digest)
 	}
 	return ""
 }

@@ -44,7 +44,8 @@ func describeTimedFault(f *netsim.Fault, names []string) string {
 // describeFaultEffect describes what a fault does, by filling in the template from
 // netsim.FaultKind.DescriptionTemplate.
 func describeFaultEffect(f *netsim.Fault, names []string) string {
-	is, peers := "is", "all other nodes"
+	is := "is"
+	peers := "all other nodes"
 	if f.Nodes.Len() > 1 {
 		is = "are"
 	}

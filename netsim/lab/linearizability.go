@@ -74,7 +74,8 @@ func separateCalls(operations []porcupine.Operation) (separated []porcupine.Oper
 	for i := range operations {
 		if o := &operations[i]; o.Call < o.Return && ends[instant{o.ClientId, o.Call}] {
 			if !isStricter {
-				separated, isStricter = slices.Clone(operations), true
+				separated = slices.Clone(operations)
+				isStricter = true
 			}
 			separated[i].Call++
 		}

@@ -167,7 +167,8 @@ func (p *planRun[M]) wasHealthy(faults []netsim.FaultReport, needed netsim.NodeS
 	if p.monitor.hasDisturbed(from-p.Liveness.Recovery, to) {
 		return false
 	}
-	voters, lost := p.Liveness.Majority, lostNodes(faults, to)
+	voters := p.Liveness.Majority
+	lost := lostNodes(faults, to)
 	return impact.DamageDuring(faults, p.cast.Nodes, from-p.Liveness.Recovery, to).Tolerable(func(broken netsim.NodeSet) bool {
 		broken |= lost
 		return broken == 0 || broken&(needed|^voters) == 0 && 2*broken.Len() < voters.Len()

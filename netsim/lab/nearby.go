@@ -98,7 +98,8 @@ func (c *Capsule) nearbyCase(number uint64) Case {
 func (c *Case) vary(draw *netsim.Stream, room leeway) {
 	const ms = netsim.Millisecond
 	movesFaults := room.targets != 0
-	c.Seed, c.Branches = draw.Below(maxVariantSeed), nil
+	c.Seed = draw.Below(maxVariantSeed)
+	c.Branches = nil
 	if draw.Below(4) == 0 {
 		return
 	}
@@ -142,7 +143,8 @@ func (c *Case) widenFaults(draw *netsim.Stream, room leeway) {
 		f := &c.Faults[i]
 		isWeather := f.Kind == netsim.Reorder || f.Chance.Num > 0 && f.Peers != 0
 		if isWeather && f.When.Probe == "" && draw.Below(4) > 0 {
-			f.Nodes, f.Peers = room.targets, room.targets
+			f.Nodes = room.targets
+			f.Peers = room.targets
 			f.At, f.For = room.move(f.At, -f.At/2, c.ChaosEnd), c.ChaosEnd
 			f.Amount = max(f.Amount, min(f.Amount<<draw.Below(3), c.longestDelay()))
 		} else if draw.Below(2) == 0 {

@@ -96,7 +96,11 @@ func annotate(drawn *picture.Picture, r *Result, cast *Cast, names []string) {
 	at = cmp.Or(at, r.Virtual)
 	for _, s := range conflictingCalls(r.Story, f, at) {
 		drawn.Highlight(picture.Operation{
-			Client: cast.clientNode(s.Call.Client, names), From: s.Call.Invoked, Until: s.Call.Returned, Text: s.Text, Violates: s.Mark != "",
+			Client:   cast.clientNode(s.Call.Client, names),
+			From:     s.Call.Invoked,
+			Until:    s.Call.Returned,
+			Text:     s.Text,
+			Violates: s.Mark != "",
 		})
 	}
 	drawn.Mark(at, netsim.NodeID(slices.Index(names, f.Where)), f.Headline()) // -1 is netsim.NoNode

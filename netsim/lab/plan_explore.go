@@ -19,7 +19,11 @@ func (s *planSystem[M]) Explore(from string, depth, departures int) Exploration 
 		From: from, Bounds: explore.Bounds{Depth: depth, Departures: departures},
 	}
 	for node := range s.cast.faultTargets().Len() {
-		x.Bounds.Faults = append(x.Bounds.Faults, netsim.Fault{Kind: netsim.Crash, Nodes: netsim.Nodes(netsim.NodeID(node)), For: s.Heals / 3})
+		x.Bounds.Faults = append(x.Bounds.Faults, netsim.Fault{
+			Kind:  netsim.Crash,
+			Nodes: netsim.Nodes(netsim.NodeID(node)),
+			For:   s.Heals / 3,
+		})
 	}
 	scene := s.drawSparse(1)
 	scene.Faults = nil

@@ -100,7 +100,8 @@ func (r messageRequest[M]) checkRoundTrip() error {
 		err = fmt.Errorf("the request changes when it is formatted as %s and parsed again", text)
 	}
 	if err != nil {
-		return fmt.Errorf("lab: a request of type %T cannot be saved in a capsule and parsed again (%w); export its fields, or give it MarshalText and UnmarshalText", r.M, trimPackagePrefix(err))
+		return fmt.Errorf("lab: a request of type %T cannot be saved in a capsule and parsed again (%w); export its fields, or give it MarshalText and UnmarshalText",
+			r.M, trimPackagePrefix(err))
 	}
 	return nil
 }

@@ -62,7 +62,8 @@ func (p *planRun[M]) replay(o Options) Result {
 	}
 	result, returned := runWatched(&p.beat, p.tick, func() Result { return p.run(o, nil) })
 	if !returned {
-		result.Seed, result.Scenario = p.runCase.Seed, p.planSystem.Name()
+		result.Seed = p.runCase.Seed
+		result.Scenario = p.planSystem.Name()
 	}
 	return result
 }
@@ -108,7 +109,9 @@ func (p *planRun[M]) run(o Options, walk func(w *netsim.World[M]) bool) Result {
 			}
 		},
 	}, o)
-	result.Seed, result.Scenario, result.Operations = p.runCase.Seed, p.planSystem.Name(), len(p.runCase.Operations)
+	result.Seed = p.runCase.Seed
+	result.Scenario = p.planSystem.Name()
+	result.Operations = len(p.runCase.Operations)
 	return result
 }
 
@@ -128,7 +131,8 @@ func (p *planRun[M]) newClient(index int) netsim.Node[M] {
 func (p *planRun[M]) checkInvariant(w *netsim.World[M]) error {
 	const mostPending = 200_000
 	if w.Events() > p.MaxEvents || w.Pending() > mostPending {
-		return fmt.Errorf("message storm: %d events in the first %s of simulated time, and %d more are pending", w.Events(), formatSeconds(w.Now()), w.Pending())
+		return fmt.Errorf("message storm: %d events in the first %s of simulated time, and %d more are pending",
+			w.Events(), formatSeconds(w.Now()), w.Pending())
 	}
 	p.beat.now.Store(int64(w.Now()))
 	if p.states != nil {
@@ -175,7 +179,8 @@ func (p *planRun[M]) checkFinishedRun(w *netsim.World[M], violation error) *Fail
 		if stopped.Panic && f.Name == "always" { // a panic with an error that names its rule is deliberate
 			f = NewPanicFailure(stopped.Err, stopped.Stack)
 		}
-		f.At, f.Event = stopped.At, stopped.Event
+		f.At = stopped.At
+		f.Event = stopped.Event
 		if stopped.Node != netsim.NoNode {
 			f.Where = w.Name(stopped.Node)
 		}
@@ -186,7 +191,8 @@ func (p *planRun[M]) checkFinishedRun(w *netsim.World[M], violation error) *Fail
 	}
 	var f *Failure
 	if p.History != nil {
-		if f = p.History(p.history(w)); f != nil && f.Operation > 0 {
+		f = p.History(p.history(w))
+		if f != nil && f.Operation > 0 {
 			f.Where = p.cast.Clients[p.runCase.Operations[f.Operation-1].Client]
 		}
 	}

@@ -46,15 +46,20 @@ func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Trac
 	entries = append(entries, p.probes[max(0, len(p.probes)-latest):]...)
 	entries = append(entries, p.starts[max(0, len(p.starts)-latest):]...)
 	entries = append(entries, p.activities.traceEntries(p.cast.Names, latest)...)
-	culprit, wrong := 0, ""
+	culprit := 0
+	wrong := ""
 	if r.Failure != nil {
-		culprit, wrong = r.Failure.Operation, "violates "+r.Failure.Rule()
+		culprit = r.Failure.Operation
+		wrong = "violates " + r.Failure.Rule()
 		if r.Failure.Kind == KindPanic {
 			wrong = "unexpected panic"
 		}
 	}
 	for _, call := range p.history(w).Calls {
-		s := TraceEntry{At: call.Invoked, Text: fmt.Sprintf("%s sends to %s: %s", p.cast.Clients[call.Client], call.SentTo, p.Describe(call.Request.(M)))}
+		s := TraceEntry{
+			At:   call.Invoked,
+			Text: fmt.Sprintf("%s sends to %s: %s", p.cast.Clients[call.Client], call.SentTo, p.Describe(call.Request.(M))),
+		}
 		s.Call = &TraceCall{Client: call.Client, Operation: call.Operation, Invoked: call.Invoked, Returned: call.Returned}
 		if call.Answer != nil {
 			s.Text += "; response"
@@ -69,7 +74,8 @@ func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Trac
 			s.Text += "; no response"
 		}
 		if call.Operation == culprit {
-			s.At, s.Mark = call.Returned, wrong
+			s.At = call.Returned
+			s.Mark = wrong
 		}
 		entries = append(entries, s)
 	}
@@ -128,7 +134,10 @@ func (l *lossLog) add(o *netsim.Observation, names []string) {
 	if o.Fault == netsim.NoFault {
 		why = " (" + o.Why + ")"
 	}
-	l.entries = append(l.entries, TraceEntry{At: o.At, Text: fmt.Sprintf("%s from %s to %s is lost%s", text, names[o.Peer], names[o.Node], why)})
+	l.entries = append(l.entries, TraceEntry{
+		At:   o.At,
+		Text: fmt.Sprintf("%s from %s to %s is lost%s", text, names[o.Peer], names[o.Node], why),
+	})
 }
 
 // traceEntries returns the last few losses up to the given time.

@@ -48,7 +48,8 @@ func runWatched(beat *heartbeat, tick time.Duration, run func() Result) (result 
 		case <-ticker.C:
 		}
 		if now := beat.now.Load(); now != last || beat.finished.Load() || goroutine.Load() == nil {
-			last, ticks = now, -1
+			last = now
+			ticks = -1
 		}
 	}
 	f := &Failure{Kind: KindInvariant, Name: blockedRule, At: netsim.Time(last), Slow: true, Plain: true}

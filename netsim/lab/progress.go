@@ -41,7 +41,8 @@ func (p *planRun[M]) checkProgress(w *netsim.World[M]) *Failure {
 			"no progress after the faults ended: the last %s got no response, and would get none a minute later\n%s",
 			words.Counted(len(silent), "request"), advice)
 	}
-	if silent = p.unansweredSince(lastResponse); p.newSystemResponds(silent) {
+	silent = p.unansweredSince(lastResponse)
+	if p.newSystemResponds(silent) {
 		return newLivenessFailure(progressRule, w.Now(), first.operation+1,
 			"the system has stopped responding, even without faults: "+
 				"the last %s got no response, although it responds to them when it is new\n%s",
@@ -103,7 +104,8 @@ func (p *planRun[M]) staysSilent(calls []silentCall) bool {
 	waits := make([]netsim.Time, len(p.clients))
 	for _, c := range calls {
 		o := &later.Operations[c.operation]
-		o.At, o.Timeout = c.at+progressPatience, min(max(o.Timeout, netsim.Second), progressPatience)
+		o.At = c.at + progressPatience
+		o.Timeout = min(max(o.Timeout, netsim.Second), progressPatience)
 		waits[o.Client] += o.Timeout
 	}
 	system := p.unchecked()
@@ -117,14 +119,16 @@ func (p *planRun[M]) staysSilent(calls []silentCall) bool {
 		}
 	}
 	longer := progressPatience + min(slices.Max(waits), maxCapsuleEnd)
-	later.Settled, later.End = later.Settled+longer, later.End+longer
+	later.Settled = later.Settled + longer
+	later.End = later.End + longer
 	return p.countResponses(system, &later, calls, 1) == 0
 }
 
 // newSystemResponds reports whether the calls get responses without faults and without the earlier requests.
 func (p *planRun[M]) newSystemResponds(calls []silentCall) bool {
 	fresh := p.runCase.clone()
-	fresh.Faults, fresh.Operations = nil, nil
+	fresh.Faults = nil
+	fresh.Operations = nil
 	renumbered := make([]silentCall, len(calls))
 	for i, c := range calls {
 		fresh.Operations = append(fresh.Operations, p.runCase.Operations[c.operation])

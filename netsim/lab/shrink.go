@@ -59,7 +59,9 @@ func Shrink(c Capsule, options ShrinkOptions) (ShrinkResult, error) {
 	if err := c.checkShrinkable(&first); err != nil {
 		return ShrinkResult{}, err
 	}
-	s.kind, s.rule, s.eventsPerRun = first.Failure.Kind, c.Rule, first.Events
+	s.kind = first.Failure.Kind
+	s.rule = c.Rule
+	s.eventsPerRun = first.Events
 	s.dropIrrelevantInputs(&first)
 	if isStorm {
 		s.thinStorm()

@@ -20,7 +20,8 @@ const searchBatch = 16
 // fragile for that. It then starts over with another seed that violates the same rule, and keeps the best result.
 func (s *shrinker) thinStorm() {
 	original, best := s.best, s.best
-	slice, reserve := s.budget/20, s.budget/6
+	slice := s.budget / 20
+	reserve := s.budget / 6
 	for attempt := 0; ; attempt++ {
 		s.dropIneffectiveFaults()
 		s.dropFaults()
@@ -66,7 +67,8 @@ func (s *shrinker) keepWindow(c *Case, draw *netsim.Stream) {
 	before := len(c.Faults)
 	count := 1 + int(draw.Below(uint64(min(len(c.Faults)-1, 2*fewFaults))))
 	end := len(c.Faults) - int(draw.Below(1+draw.Below(uint64(len(c.Faults)-count+1))))
-	from, last := *startOf(&c.Faults[end-count]), c.Faults[end-1]
+	from := *startOf(&c.Faults[end-count])
+	last := c.Faults[end-1]
 	until := *startOf(&last) + min(last.For, netsim.Second) + draw.Between(0, 2*netsim.Second)
 	c.Faults = c.Faults[:end]
 	c.Operations = slices.DeleteFunc(c.Operations, func(o Operation) bool { return o.At > until })
@@ -109,7 +111,8 @@ func (s *shrinker) searchForSmaller(patience int, isSmall func(c *Case) bool) (i
 		s.dropIneffectiveFaults()
 		if s.caseSize() < before {
 			s.dropFaults()
-			idle, improved = 0, true
+			idle = 0
+			improved = true
 		}
 	}
 	return improved

@@ -45,8 +45,10 @@ type stateStep struct {
 // given time.
 func (p *planRun[M]) stateChanges(events uint64, until netsim.Time) []TraceEntry {
 	rerun := func(log *stateLog[M]) {
-		log.nodes, log.names = p.cast.Nodes, p.cast.Names
-		log.events, log.until = events, until
+		log.nodes = p.cast.Nodes
+		log.names = p.cast.Names
+		log.events = events
+		log.until = until
 		log.last = map[netsim.NodeID][]variable{}
 		again := &planRun[M]{planSystem: p.unchecked(), runCase: p.runCase, states: log}
 		again.run(Options{Observe: func([]string) func(netsim.Observation) { return log.observe }}, nil)
@@ -99,7 +101,8 @@ func (l *stateLog[M]) afterEvent(w *netsim.World[M]) {
 	l.event = nil
 	before, known := l.last[step.node]
 	l.last[step.node] = takeSnapshot(w.Node(step.node), valueFormat{l.names})
-	if step.changes = compareSnapshots(before, l.last[step.node]); known && len(step.changes) > 0 {
+	step.changes = compareSnapshots(before, l.last[step.node])
+	if known && len(step.changes) > 0 {
 		l.steps = append(l.steps, *step)
 	}
 }
@@ -136,7 +139,9 @@ func (l *stateLog[M]) withoutNoise() []stateStep {
 	}
 	steps := l.steps
 	for i := range steps { // a deadline that keeps moving
-		steps[i].changes = slices.DeleteFunc(steps[i].changes, func(c stateChange) bool { return c.isTime && most[c.field] >= noisyChanges })
+		steps[i].changes = slices.DeleteFunc(steps[i].changes, func(c stateChange) bool {
+			return c.isTime && most[c.field] >= noisyChanges
+		})
 	}
 	steps = slices.DeleteFunc(steps, func(step stateStep) bool { return len(step.changes) == 0 })
 	for _, limit := range slices.Backward(slices.Sorted(maps.Values(most))) { //nolint:forbidigo // they are sorted at once

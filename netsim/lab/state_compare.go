@@ -48,7 +48,8 @@ func compareSnapshots(before, after []variable) (changes []stateChange) {
 		return !gone || v.isEmptyField()
 	})
 	for len(removed) > 0 {
-		first, count := removed[0], 1
+		first := removed[0]
+		count := 1
 		for count < len(removed) && removed[count].field == first.field {
 			count++
 		}

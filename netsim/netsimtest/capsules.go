@@ -63,7 +63,8 @@ func replayCapsule(t testing.TB, file string, capsule *lab.Capsule) {
 		capsule.Run(func(line string) { t.Log(line) })
 	}
 	if result.Verdict == lab.Violated {
-		t.Fatalf("netsim: saved failure %s still fails: %s\n%s%s", file, failureHeadline(&result), formatTrace(&result)+failureDetails(&result), writePictureIfRequested(capsule))
+		t.Fatalf("netsim: saved failure %s still fails: %s\n%s%s",
+			file, failureHeadline(&result), formatTrace(&result)+failureDetails(&result), writePictureIfRequested(capsule))
 	}
 	for i := range result.Faults {
 		if f := &result.Faults[i]; f.Touched == 0 {

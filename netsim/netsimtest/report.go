@@ -22,7 +22,8 @@ func shrinkAndReportFailure(t testing.TB, system lab.System, r *lab.Result) {
 		t.Fatalf("%s:\n  %s", nondeterminismMessage(r.Seed), r.Failure.Explanation)
 	}
 	if r.Failure.Slow {
-		t.Fatalf("netsim: seed %d: %s\n%s  reproduce: %s", r.Seed, failureHeadline(r), failureDetails(r), reproduceCommand(t, seedArguments(r.Seed)))
+		t.Fatalf("netsim: seed %d: %s\n%s  reproduce: %s",
+			r.Seed, failureHeadline(r), failureDetails(r), reproduceCommand(t, seedArguments(r.Seed)))
 	}
 	capsule := lab.NewCapsule(system, r)
 	shrinkAndReportCapsule(t, fmt.Sprintf("seed %d", r.Seed), capsule, *r)
@@ -44,11 +45,13 @@ func reproduceCommand(t testing.TB, arguments string) string {
 // shrinkAndReportCapsule shrinks a failing run, saves it and stops the test. The report begins with origin.
 func shrinkAndReportCapsule(t testing.TB, origin string, capsule lab.Capsule, result lab.Result) {
 	t.Helper()
-	system, all := capsule.System, capsule.Case
+	system := capsule.System
+	all := capsule.Case
 	end := time.Now().Add(2 * time.Minute) // runs of a program with a database are slow
 	late := func() bool { return time.Now().After(end) }
 	if shrunk, err := lab.Shrink(capsule, lab.ShrinkOptions{Workers: runtime.GOMAXPROCS(0), Enough: late}); err == nil {
-		capsule, result = shrunk.Capsule, shrunk.Result
+		capsule = shrunk.Capsule
+		result = shrunk.Result
 	}
 	if !late() {
 		result.Story = lab.WithInevitablePoint(result.Story, lab.FindInevitablePoint(&capsule, runtime.GOMAXPROCS(0)))
@@ -70,7 +73,8 @@ func shrinkAndReportCapsule(t testing.TB, origin string, capsule lab.Capsule, re
 		again = fmt.Sprintf("-%s=%s", capsuleFlag, file)
 	}
 	b.WriteString(writePictureIfRequested(&capsule))
-	fmt.Fprintf(&b, "  reproduce: %s (-v -%s for every event, -%s=x.html for a diagram)", reproduceCommand(t, again), traceFlag, pictureFlag)
+	fmt.Fprintf(&b, "  reproduce: %s (-v -%s for every event, -%s=x.html for a diagram)",
+		reproduceCommand(t, again), traceFlag, pictureFlag)
 	t.Fatal(b.String())
 }
 
@@ -97,7 +101,8 @@ func failureHeadline(r *lab.Result) string { return r.Failure.Headline() }
 // failureDetails returns the stack of a panic, or the last output of a program.
 func failureDetails(r *lab.Result) string {
 	_, rest, _ := strings.Cut(r.Failure.Explanation, "\n")
-	if rest = strings.TrimSpace(rest); rest == "" || r.Failure.Kind != lab.KindPanic && !r.Failure.Plain {
+	rest = strings.TrimSpace(rest)
+	if rest == "" || r.Failure.Kind != lab.KindPanic && !r.Failure.Plain {
 		return ""
 	}
 	return rest + "\n"

@@ -106,7 +106,8 @@ func Sweep[M any](t testing.TB, seeds int, plan lab.Plan[M]) {
 	}
 	untested = append(untested, reportUndecided(t, &swept)...)
 	if len(untested) > 0 {
-		t.Fatalf("netsim: %s left parts of the plan untested:\n  %s%s", words.Counted(swept.Seeds, "seed"), strings.Join(untested, "\n  "), describeReachedProbes(swept.Probes))
+		t.Fatalf("netsim: %s left parts of the plan untested:\n  %s%s",
+			words.Counted(swept.Seeds, "seed"), strings.Join(untested, "\n  "), describeReachedProbes(swept.Probes))
 	}
 }
 

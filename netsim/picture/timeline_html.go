@@ -124,7 +124,15 @@ type markData struct {
 
 func (p *Picture) pageData() pageData {
 	p.limitEvents(p.eventLimit())
-	d := pageData{Holds: p.Holds, Names: p.names, Until: p.until, Seen: p.seen, Gaps: [][3]int64{}, Faults: []faultData{}, Marks: []markData{}}
+	d := pageData{
+		Holds:  p.Holds,
+		Names:  p.names,
+		Until:  p.until,
+		Seen:   p.seen,
+		Gaps:   [][3]int64{},
+		Faults: []faultData{},
+		Marks:  []markData{},
+	}
 	texts := stringTable{index: make(map[string]int64)}
 	d.Events = make([]eventRow, len(p.events))
 	begun := make(map[int]int) // index in d.Faults, by fault
@@ -157,7 +165,8 @@ func (p *Picture) pageData() pageData {
 	for _, g := range p.omittedIntervals() {
 		d.Gaps = append(d.Gaps, [3]int64{int64(g.from), int64(g.until), int64(g.missing)})
 	}
-	d.Operations, d.Texts = p.operationData(), texts.all
+	d.Operations = p.operationData()
+	d.Texts = texts.all
 	return d
 }
 

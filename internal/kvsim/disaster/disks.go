@@ -90,7 +90,8 @@ func checkEntries(r *harness.Run, entries []core.BackupEntry) error {
 			}
 			at := slices.IndexFunc(entries, func(e core.BackupEntry) bool { return e.Key == key })
 			if at < 0 || entries[at].TTL == 0 && entries[at].Time < v.Clock() {
-				return fmt.Errorf("the disk of %s has the write %s of %s, but neither it nor a later one was recovered", r.Names[s.Index], v.Dot, key)
+				return fmt.Errorf("the disk of %s has the write %s of %s, but neither it nor a later one was recovered",
+					r.Names[s.Index], v.Dot, key)
 			}
 		}
 	}

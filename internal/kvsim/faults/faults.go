@@ -49,10 +49,13 @@ func (s Shape) storm() storm.Storm {
 // Generate returns the faults for a seed. Random faults come first. Then a random quorum of each shard is healed, and
 // the other nodes, which are returned as minority, stay broken.
 func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority netsim.NodeSet) {
-	draw, all := seed.Stream("faults"), netsim.FirstNodes(s.Nodes)
+	draw := seed.Stream("faults")
+	all := netsim.FirstNodes(s.Nodes)
 	swarm := netsim.Swarm{Targets: all, Begin: s.From, End: s.To, Longest: 4 * netsim.Second, Strongest: 100 * milli}
-	lastBurst, rotates := s.From+((s.To-s.From)/s.Round-1)*s.Round, false
-	aims, isAimed := seed.Stream("aimed faults"), IsAimed(seed)
+	lastBurst := s.From + ((s.To-s.From)/s.Round-1)*s.Round
+	rotates := false
+	aims := seed.Stream("aimed faults")
+	isAimed := IsAimed(seed)
 	switch kind := draw.Below(6); {
 	case s.HasStorm:
 	case s.Preferred != 0 && len(s.Regions) > 2 && !isAimed && aims.Below(3) > 0:
@@ -80,9 +83,16 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority net
 		schedule = swarm.Draw(seed)
 	}
 	if draw.Below(4) == 0 { // one disk is destroyed, often with writes that no other has
-		node, at := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Unshared)))), draw.Between(s.From+2*netsim.Second, s.To)
+		node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Unshared))))
+		at := draw.Between(s.From+2*netsim.Second, s.To)
 		if before := draw.Between(milli, 2*netsim.Second); draw.Below(3) > 0 {
-			schedule = append(schedule, netsim.Fault{Kind: netsim.Isolate, Nodes: node, Peers: all &^ node, At: at - before, For: before + milli})
+			schedule = append(schedule, netsim.Fault{
+				Kind:  netsim.Isolate,
+				Nodes: node,
+				Peers: all &^ node,
+				At:    at - before,
+				For:   before + milli,
+			})
 		}
 		schedule = append(schedule, netsim.Fault{Kind: netsim.Wipe, Nodes: node, At: at, For: draw.Between(100*milli, netsim.Second)})
 	}

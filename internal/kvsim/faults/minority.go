@@ -8,10 +8,12 @@ import (
 // the last burst until s.Heals. In two of three runs these nodes stay half alive, and in the others they are out of the
 // cluster.
 func breakMinority(seed netsim.Seed, draw *netsim.Stream, s Shape, lastBurst netsim.Time, rotates bool) (schedule netsim.Schedule, minority netsim.NodeSet) {
-	half, all := seed.Stream("half alive"), netsim.FirstNodes(s.Nodes)
+	half := seed.Stream("half alive")
+	all := netsim.FirstNodes(s.Nodes)
 	staysAlive := half.Below(3) > 0
 	add := func(f netsim.Fault, neighbors netsim.NodeSet) {
-		if minority |= f.Nodes; !staysAlive || half.Below(8) == 0 {
+		minority |= f.Nodes
+		if !staysAlive || half.Below(8) == 0 {
 			schedule = append(schedule, f)
 			return
 		}
@@ -24,7 +26,8 @@ func breakMinority(seed netsim.Seed, draw *netsim.Stream, s Shape, lastBurst net
 	}
 	if len(s.Regions) > 0 {
 		f := s.storm().Outage(draw, 0, lastBurst, s.Heals-lastBurst)
-		if f.Nodes = s.Regions[draw.Below(uint64(len(s.Regions)))]; f.Kind == netsim.Isolate {
+		f.Nodes = s.Regions[draw.Below(uint64(len(s.Regions)))]
+		if f.Kind == netsim.Isolate {
 			f.Peers = all &^ f.Nodes
 		}
 		add(f, all)
@@ -39,7 +42,8 @@ func breakMinority(seed netsim.Seed, draw *netsim.Stream, s Shape, lastBurst net
 			offset = 0
 		}
 		for i := range (size - 1) / 2 {
-			node, at := netsim.NodeID(first+(offset+i)%size), lastBurst-draw.Between(0, 20*milli)
+			node := netsim.NodeID(first + (offset+i)%size)
+			at := lastBurst - draw.Between(0, 20*milli)
 			add(s.storm().Outage(draw, netsim.Nodes(node), at, s.Heals-at), netsim.FirstNodes(first+size)&^netsim.FirstNodes(first))
 		}
 		first += size

@@ -149,7 +149,9 @@ func (r *Run) SendAdminRequest(now netsim.Time, c *Call, o *AdminOperation, out 
 	}
 	request.ID = c.ID
 	c.Member = request.Member
-	c.Sent, c.Invoked, c.Since = true, now, r.Known.newestConfigIndex()
+	c.Sent = true
+	c.Invoked = now
+	c.Since = r.Known.newestConfigIndex()
 	c.Request = &shell.Request{Request: request}
 	out.Send(netsim.NodeID(c.Target), shell.Packet{Request: c.Request}, 0)
 	return r.adminDeadline(o, now), true
@@ -272,7 +274,9 @@ func (r *Run) NextMember(node int) int {
 
 // RecordAdminResponse records the response that an operator has received.
 func (r *Run) RecordAdminResponse(c *Call, response *core.Response) {
-	c.Status, c.Result, c.Index = response.Status, response.Outcome.Result, response.Outcome.Index
+	c.Status = response.Status
+	c.Result = response.Outcome.Result
+	c.Index = response.Outcome.Index
 	c.Unfinished = r.isChangeInProgress(c)
 	if c.Request.Op == wire.OpRemove && c.Outcome == Refused && response.Status != wire.StatusRolledBack && r.Cluster.ReplicaCount == 0 {
 		r.removing[r.ServerAt(c.Member)] = false

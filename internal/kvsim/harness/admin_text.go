@@ -110,7 +110,8 @@ func IsAdminVerb(word string) bool {
 // ParseAdminRequest parses a verb for which IsAdminVerb is true, and its arguments, of which there must be at least
 // one. It returns the remaining words.
 func (s *Cluster) ParseAdminRequest(verb string, words []string) (r AdminRequest, rest []string, err error) {
-	if rest = words[1:]; verb == "reshard" {
+	rest = words[1:]
+	if verb == "reshard" {
 		r.Op = wire.OpReshard
 		if r.Count, err = strconv.Atoi(words[0]); err != nil || r.Count < 1 {
 			return r, nil, fmt.Errorf("the number of shards must be a positive integer, got %q", words[0])
@@ -138,10 +139,12 @@ func (s *Cluster) ParseOperatorRequest(words, flags []string) (lab.Request, erro
 		return s.parseReconfiguration(words[0], slices.Concat(words[1:], flags))
 	}
 	if len(words) < 2 || !IsAdminVerb(words[0]) {
-		return nil, fmt.Errorf("an operator can send only invite, remove, add-member and reshard, with their arguments; got %q", strings.Join(words, " "))
+		return nil, fmt.Errorf("an operator can send only invite, remove, add-member and reshard, with their arguments; got %q",
+			strings.Join(words, " "))
 	}
 	r, rest, err := s.ParseAdminRequest(words[0], words[1:])
-	if rest = append(rest, flags...); err == nil && len(rest) > 0 {
+	rest = append(rest, flags...)
+	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("unexpected %q: an admin request has no flags", rest[0])
 	}
 	return r, err

@@ -114,7 +114,9 @@ func (r *Run) ObserveResponse(response *shell.Response) {
 	if c.Outcome != Pending {
 		return // a duplicate, or the client has given up
 	}
-	c.Outcome, c.Status, c.Returned = OutcomeOf(response.Status), response.Status, r.World.Now()
+	c.Outcome = OutcomeOf(response.Status)
+	c.Status = response.Status
+	c.Returned = r.World.Now()
 	if c.Request.Op.IsAdministrative() {
 		r.RecordAdminResponse(c, &response.Response)
 		return

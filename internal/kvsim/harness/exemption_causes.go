@@ -21,7 +21,8 @@ func (r *Run) observeCauses(s *Server) {
 	if r.Cluster.VariesSettings && s.Leads {
 		var buf [2 * consensus.MaxVoters]consensus.ID
 		if voters := append(append(append(buf[:0], s.Log.Voters...), 0), s.Log.Learners...); !slices.Equal(voters, r.Impact.voters) {
-			r.Impact.voters, r.Impact.VotersChanged = slices.Clone(voters), r.World.Now()
+			r.Impact.voters = slices.Clone(voters)
+			r.Impact.VotersChanged = r.World.Now()
 		}
 	}
 	if slices.Contains(r.Output.Probes, core.ProbeForwardTooOld) {

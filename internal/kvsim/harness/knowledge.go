@@ -153,17 +153,29 @@ func (of *ReplicaRecord) isWritableBy(life view.IncarnationID) bool {
 }
 
 func (g *Knowledge) reset(servers, keys int) {
-	g.Writes, g.ByKey, g.Collected = resetLists(g.Writes, servers+1), resetLists(g.ByKey, keys), resetLists(g.Collected, keys)
-	g.Revived, g.Posted, g.Replied = nil, nil, nil
-	g.lifeShown, g.lastHeartbeat = Resize(g.lifeShown, servers), Resize(g.lastHeartbeat, servers)
+	g.Writes = resetLists(g.Writes, servers+1)
+	g.ByKey = resetLists(g.ByKey, keys)
+	g.Collected = resetLists(g.Collected, keys)
+	g.Revived = nil
+	g.Posted = nil
+	g.Replied = nil
+	g.lifeShown = Resize(g.lifeShown, servers)
+	g.lastHeartbeat = Resize(g.lastHeartbeat, servers)
 	for i := range servers {
 		g.forgetRevealedState(i)
 	}
 	g.lives = Resize(g.lives, servers)
 	clear(g.lives)
-	g.incarnations, g.Replicas, g.Newest = g.incarnations[:0], g.Replicas[:0], nil
-	g.Clock, g.lowered = 0, false
-	g.Founded, g.founder, g.Witnessed, g.Cluster, g.Tokens = false, 0, false, 0, token.Codec{}
+	g.incarnations = g.incarnations[:0]
+	g.Replicas = g.Replicas[:0]
+	g.Newest = nil
+	g.Clock = 0
+	g.lowered = false
+	g.Founded = false
+	g.founder = 0
+	g.Witnessed = false
+	g.Cluster = 0
+	g.Tokens = token.Codec{}
 }
 
 // forgetRevealedState forgets what a server has revealed, when it starts a new incarnation.

@@ -139,9 +139,11 @@ func (l *loss) keepsConfigurationLog() bool {
 // keepsQuorumOf reports whether a majority of a log's voters is spared, even if its lost learners are being promoted.
 // Half of them suffice if the others were wiped while the log was idle (SPEC §28, rules 4 and 5).
 func (l *loss) keepsQuorumOf(log *consensus.Status) bool {
-	margin, isIdle := 0, true
+	margin := 0
+	isIdle := true
 	for _, id := range slices.Concat(log.Voters, log.Learners) {
-		life, votes := view.IncarnationID(id), slices.Contains(log.Voters, id)
+		life := view.IncarnationID(id)
+		votes := slices.Contains(log.Voters, id)
 		switch {
 		case !l.spares(life):
 			margin--
@@ -164,7 +166,8 @@ func (l *loss) keepsShards(c *view.Configuration) bool {
 			groups = append(groups, log.Voters)
 		}
 	}
-	owners, targets := make([][]view.IncarnationID, len(c.Shards)), make([][]view.IncarnationID, c.Reshard.Count)
+	owners := make([][]view.IncarnationID, len(c.Shards))
+	targets := make([][]view.IncarnationID, c.Reshard.Count)
 	for a := range PointersTo(c.Assignments) {
 		if a.Target {
 			targets[a.Shard-1] = append(targets[a.Shard-1], a.Life)

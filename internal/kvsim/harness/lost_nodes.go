@@ -30,7 +30,9 @@ func (r *Run) hasRevertedToEndedIncarnation(s *Server) bool {
 // rollBackConfiguration forgets the configurations that only the previous process of s knew. The sole voter of a log
 // commits an entry before it is on disk, but reveals nothing until it is.
 func (r *Run) rollBackConfiguration(s *Server) {
-	g, c, voters := &r.Known, s.Adopted, s.Machine.LogStatus().Voters
+	g := &r.Known
+	c := s.Adopted
+	voters := s.Machine.LogStatus().Voters
 	lives := func(id consensus.ID) bool { // another voter, which may have the entry
 		other := r.Servers[g.ServerOf(view.IncarnationID(id))]
 		return other != s && other != nil && other.Life == view.IncarnationID(id) && !other.IsWiped()
@@ -43,7 +45,8 @@ func (r *Run) rollBackConfiguration(s *Server) {
 	for id := c.NextReplica; int(id) < len(g.Replicas); id++ { // these ids will be assigned again
 		g.dropWritesAfter(id, g.Replicas[id].shown)
 	}
-	g.Newest, g.Replicas = c, g.Replicas[:min(len(g.Replicas), int(c.NextReplica))]
+	g.Newest = c
+	g.Replicas = g.Replicas[:min(len(g.Replicas), int(c.NextReplica))]
 	r.Decisions = slices.DeleteFunc(r.Decisions, func(d AdminDecision) bool { return d.Index > c.Index })
 	for a := range c.Writers {
 		if !a.Fixed {

@@ -66,7 +66,8 @@ func (r *Run) recordRetiredDeadReplicas(before, now *view.Configuration) {
 		if of.Fixed || now.Assignment(a.Replica) != nil || !isDead {
 			continue
 		}
-		of.Fixed, of.Finals = true, []view.FinalSeqInSlots{{Slots: shard.All(), Seq: r.Known.LastSeqOf(a.Replica)}}
+		of.Fixed = true
+		of.Finals = []view.FinalSeqInSlots{{Slots: shard.All(), Seq: r.Known.LastSeqOf(a.Replica)}}
 		for dot, w := range r.Known.WritesOf(a.Replica, 0) {
 			w.destroyed = w.destroyed || !slices.ContainsFunc(r.diskHolders(), func(s *Server) bool {
 				return s != nil && now.MemberOf(s.Life) >= 0 && !s.IsWiped() && s.Have.At(w.Slot).Covers(dot)

@@ -43,7 +43,8 @@ func (r *Run) admitUnmount(nodes netsim.NodeSet) bool {
 // areMajoritiesOfShards reports whether the cluster is settled and has all its disks, and each of nodes is in a shard of
 // which they are a majority. A single node counts together with those that are without their volumes already.
 func (r *Run) areMajoritiesOfShards(nodes netsim.NodeSet) bool {
-	c, intact := r.Known.Newest, loss{run: r}
+	c := r.Known.Newest
+	intact := loss{run: r}
 	if !c.AllReplicasServing() {
 		return false
 	}
@@ -111,7 +112,8 @@ func (r *Run) configureWithoutVolume(server int, config *core.Config) {
 	}
 	config.ExpectedCluster = uint64(r.Known.Cluster)
 	if server == 0 {
-		config.View, config.ShardCount = r.Names[:1], 0
+		config.View = r.Names[:1]
+		config.ShardCount = 0
 	}
 }
 

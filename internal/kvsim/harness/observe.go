@@ -88,7 +88,9 @@ func (s *Server) WatchNextStep() { s.watched = true }
 // observeClock records the wall times that a server's latest step has used. Timers run before the input, so a step in
 // which a peer's notice corrects the node's time has also used the uncorrected one.
 func (s *Server) observeClock() {
-	g, wall, mono := &s.Run.Known, s.Machine.WallTimeMillis(), s.Input.Mono.Milliseconds()
+	g := &s.Run.Known
+	wall := s.Machine.WallTimeMillis()
+	mono := s.Input.Mono.Milliseconds()
 	// A node follows a majority of fast clocks until it learns of their correction. One clock is never such a majority.
 	if s.Input.Wall > s.Run.RightTime() {
 		s.Run.Impact.fastClocks |= netsim.Nodes(s.ID() % netsim.MaxNodes)
@@ -101,7 +103,8 @@ func (s *Server) observeClock() {
 	if _, ok := ReceivedBody[*wire.Notice](s.Run); ok {
 		g.Clock = max(g.Clock, s.wallOffset+mono)
 	}
-	g.Clock, s.wallOffset = max(g.Clock, s.Input.Wall, wall), wall-mono
+	g.Clock = max(g.Clock, s.Input.Wall, wall)
+	s.wallOffset = wall - mono
 }
 
 // hooksOfStep returns the hooks from AtStep to AtProbe that fire for the latest step.
@@ -151,9 +154,11 @@ func (h Hook) OnlyIf(fires bool) Hook {
 
 // observeBoot records that process s replaces old, which is nil at the first start on a disk.
 func (r *Run) observeBoot(s, old *Server, boot *netsim.Boot[shell.Packet]) {
-	g, wiped := &r.Known, false
+	g := &r.Known
+	wiped := false
 	if old != nil {
-		if wiped = boot.Wiped && (old.Durable > 0 || g.lifeShown[s.Index]); wiped { // a wipe matters only if the disk held data or a peer knew this incarnation
+		wiped = boot.Wiped && (old.Durable > 0 || g.lifeShown[s.Index])
+		if wiped { // a wipe matters only if the disk held data or a peer knew this incarnation
 			r.CheckRules(AtWipe, Observation{Server: old})
 		}
 		if !boot.Ended {
@@ -164,7 +169,8 @@ func (r *Run) observeBoot(s, old *Server, boot *netsim.Boot[shell.Packet]) {
 	}
 	if old != nil && boot.Synced > boot.Position {
 		if !r.Impact.DiskLied && r.ExemptAt(DiskHasLied, 0, netsim.Nodes(s.ID())) {
-			r.Impact.DiskLied, r.Impact.DiskLiedAt = true, r.World.Now()
+			r.Impact.DiskLied = true
+			r.Impact.DiskLiedAt = r.World.Now()
 		}
 		r.recordFalseSyncVictim(old)
 		g.forgetRevealedState(s.Index)
@@ -238,7 +244,9 @@ func (r *Run) observeRecoveredState(s *Server) {
 
 // observeAdoptedConfig records the configuration that a server has adopted.
 func (r *Run) observeAdoptedConfig(s *Server, outbox *shell.Outbox) {
-	g, c, before := &r.Known, s.Adopted, r.Known.Newest
+	g := &r.Known
+	c := s.Adopted
+	before := r.Known.Newest
 	r.Impact.emptied &^= netsim.Nodes(s.ID())
 	s.hasLeaver = slices.ContainsFunc(c.Members, func(m view.Member) bool { return m.Leaving })
 	if s.Former == nil {

@@ -17,18 +17,30 @@ import (
 // observeWrite records a write that a step accepted. The content of a PUT, a DELETE or an import is taken from its
 // request, so that the rules can compare the store with it. Any other write is known only from the machine.
 func (r *Run) observeWrite(s *Server, a *core.AcceptedWrite) {
-	w, when := &r.buffers.write, AtNewWrite
+	w := &r.buffers.write
+	when := AtNewWrite
 	*w = Write{At: s.Position, Made: r.World.Now()}
 	switch w.Call, w.Imported = r.CallOf(a.Request), r.importOfRequest(a.Life, a.Request); {
 	case a.Made != nil:
 		v := a.Made
-		w.Key, w.Value, w.Deleted, w.TTL, w.notes = strings.Clone(v.Key), string(v.Value), v.Deleted, v.TTL, slices.Clone(v.Notes)
-		w.Context, w.Order = v.Context.Unpack(), OrderOf(v)
+		w.Key = strings.Clone(v.Key)
+		w.Value = string(v.Value)
+		w.Deleted = v.Deleted
+		w.TTL = v.TTL
+		w.notes = slices.Clone(v.Notes)
+		w.Context = v.Context.Unpack()
+		w.Order = OrderOf(v)
 	case w.Call != nil:
 		request := w.Call.Request
-		w.Key, w.Value, w.Deleted, w.TTL = request.Key, string(request.Value), request.Op == wire.OpDelete, request.TTL
+		w.Key = request.Key
+		w.Value = string(request.Value)
+		w.Deleted = request.Op == wire.OpDelete
+		w.TTL = request.TTL
 	case w.Imported != nil:
-		w.Key, w.Value, w.Deleted, w.TTL = w.Imported.Key, string(w.Imported.Value), w.Imported.Deleted, w.Imported.TTL
+		w.Key = w.Imported.Key
+		w.Value = string(w.Imported.Value)
+		w.Deleted = w.Imported.Deleted
+		w.TTL = w.Imported.TTL
 	default:
 		panic(fmt.Errorf("%s made the write %s for request %d, which no client sent", r.Names[s.Index], a.Dot, a.Request))
 	}
@@ -41,7 +53,8 @@ func (r *Run) observeWrite(s *Server, a *core.AcceptedWrite) {
 	w.Slot = shard.SlotOf(w.Key)
 	w.WasDestroyed = r.Known.Newest.HasEnded(s.Life) // a removed node that is cut off keeps accepting writes
 	if w.Imported != nil {
-		w.Order.Clock, when = w.Imported.Time, AtImport
+		w.Order.Clock = w.Imported.Time
+		when = AtImport
 		w.outlives = slices.DeleteFunc(slices.Clone(r.Known.Collected[r.KeyIndex(w.Key)]), func(dot causal.Dot) bool {
 			gone := r.Known.LookupWrite(dot)
 			return gone == nil || gone.Context.Epoch >= r.Known.Newest.Epoch
@@ -78,7 +91,8 @@ func (r *Run) completeFromVersion(w *Write, m *core.Machine, dot causal.Dot) {
 		w.Order = WriteOrder{clock, dot}
 		return
 	}
-	w.Context, w.Order = v.Context.Unpack(), OrderOf(v)
+	w.Context = v.Context.Unpack()
+	w.Order = OrderOf(v)
 	if w.TTL != 0 && r.Known.Log(dot.Replica) != nil && v.Metadata().Expires != 0 { // it does not count from the timestamp
 		w.notes = slices.Clone(v.Notes)
 	}

@@ -109,10 +109,14 @@ func NewRun(c *Cluster, w Workload, rules []*Rule) *Run {
 // Reset prepares r for a case, and returns the configuration of its simulation. The caller must set r.World before the
 // first event.
 func (r *Run) Reset(c Case) netsim.Config[shell.Packet] {
-	r.Case, r.sampleSeed, r.World = c, c.Seed.Key("inside"), nil
-	r.Impact, r.Rolling = newFaultImpact(c.Schedule), newRollingRestart(c.Schedule)
+	r.Case = c
+	r.sampleSeed = c.Seed.Key("inside")
+	r.World = nil
+	r.Impact = newFaultImpact(c.Schedule)
+	r.Rolling = newRollingRestart(c.Schedule)
 	r.Impact.tier = r.initialTier()
-	r.Disk, r.PlannedRepairs = r.diskModel(), r.planRepairs(c.Operator)
+	r.Disk = r.diskModel()
+	r.PlannedRepairs = r.planRepairs(c.Operator)
 	clear(r.Servers)
 	clear(r.calls)
 	clear(r.removing)
@@ -123,9 +127,15 @@ func (r *Run) Reset(c Case) netsim.Config[shell.Packet] {
 		r.keyIndexes[key] = i
 	}
 	r.Known.reset(r.Cluster.Servers, len(c.Keys))
-	r.AdminCalls, r.Decisions, r.ShardLogs, r.TokensInUse, r.settled = nil, nil, protocol.Observer{}, false, false
+	r.AdminCalls = nil
+	r.Decisions = nil
+	r.ShardLogs = protocol.Observer{}
+	r.TokensInUse = false
+	r.settled = false
 	r.Losses = nil
-	r.memory, r.findings, r.Effort = nil, ruleViolations{}, effortCounters{}
+	r.memory = nil
+	r.findings = ruleViolations{}
+	r.Effort = effortCounters{}
 	r.buffers.arena.release()
 	s := r.Cluster
 	return netsim.Config[shell.Packet]{

@@ -33,7 +33,8 @@ func (s *Server) receiveRequest(now netsim.Clock, from netsim.NodeID, request *s
 		s.step(now, core.Input{Kind: core.InputRequest, Request: request.Request}, out)
 	}
 	c.Waited = c.Replies == 0 && !c.Forwarded && s.Machine.WaitingRequestCount() > waiting && !s.Machine.IsRequestLoading(request.ID)
-	if c.Delayed = c.Replies == 0; c.Delayed {
+	c.Delayed = c.Replies == 0
+	if c.Delayed {
 		s.Waits.addRequest(c)
 		out.DiskFull() // marks a full-disk fault as having had an effect, which digests include
 		s.Run.CheckRules(AtWait, s.observationOf(c))
@@ -58,7 +59,8 @@ func (s *Server) receiveCancel(now netsim.Clock, id core.RequestID, out *shell.O
 		SetMapEntry(&RunState[earlyCancels](s.Run).requests, id, s.Run.OrdersCancels)
 		return
 	}
-	if c.hungUp = s.Run.OrdersCancels; c.Server != s.Index || c.Replies > 0 {
+	c.hungUp = s.Run.OrdersCancels
+	if c.Server != s.Index || c.Replies > 0 {
 		return
 	}
 	s.Waits.Open = slices.DeleteFunc(s.Waits.Open, func(request WaitingRequest) bool { return request.Call == c })

@@ -80,7 +80,8 @@ func (r *Run) admitFault(f netsim.Fault) bool {
 		r.recordSkippedFault(f, "the guarantees cover it only after the upgrade")
 		return false
 	}
-	needs, outcome := Service, survivable
+	needs := Service
+	outcome := survivable
 	if f.Kind == netsim.Unmount || r.Tier() == Service && !r.Service.admits(&f, r.Cluster, r.hasCoreBootstrapped()) {
 		needs = Safety
 	}

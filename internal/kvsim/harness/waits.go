@@ -50,7 +50,9 @@ func (w *waitTracker) recordStep(now netsim.Clock, output *core.Output, suspectA
 	} else {
 		w.First = now.Mono.Duration()
 	}
-	w.Now, w.Wake, w.ahead = now.Mono.Duration(), output.WakeAt, ahead
+	w.Now = now.Mono.Duration()
+	w.Wake = output.WakeAt
+	w.ahead = ahead
 }
 
 // checkWaitingRequests checks the requests that are still waiting after a step, since what they wait for may have

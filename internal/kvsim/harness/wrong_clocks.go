@@ -42,7 +42,12 @@ func clockAtBootFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	}
 	for node := range netsim.NodeID(s.Servers) {
 		if others.Has(node) { // they return one by one, so that a wrong clock meets a single right one
-			schedule = append(schedule, netsim.Fault{Kind: netsim.Crash, Nodes: netsim.Nodes(node), At: at, For: draw.Between(alone/2, 3*alone/2)})
+			schedule = append(schedule, netsim.Fault{
+				Kind:  netsim.Crash,
+				Nodes: netsim.Nodes(node),
+				At:    at,
+				For:   draw.Between(alone/2, 3*alone/2),
+			})
 		}
 	}
 	return schedule
@@ -97,10 +102,18 @@ func wrongClockFaults(s *Cluster, seed netsim.Seed) (schedule netsim.Schedule) {
 func SlowClockAndWipeFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 	draw := seed.Stream("slow amnesiac")
 	node := netsim.Nodes(netsim.NodeID(draw.Below(uint64(s.Servers))))
-	slow := netsim.Fault{Kind: netsim.Skew, Nodes: node, Amount: -(2 * 60 * netsim.Second << draw.Below(7)), At: draw.Between(5*netsim.Second, s.ChaosEnd/3)}
+	slow := netsim.Fault{
+		Kind:   netsim.Skew,
+		Nodes:  node,
+		Amount: -(2 * 60 * netsim.Second << draw.Below(7)),
+		At:     draw.Between(5*netsim.Second, s.ChaosEnd/3),
+	}
 	slow.For = draw.Between(10*netsim.Second, s.ChaosEnd-slow.At)
 	loss := netsim.Fault{
-		Kind: netsim.Wipe, Nodes: node, For: draw.Between(100*netsim.Millisecond, 4*netsim.Second), At: slow.At + draw.Between(0, 5*netsim.Second),
+		Kind:  netsim.Wipe,
+		Nodes: node,
+		For:   draw.Between(100*netsim.Millisecond, 4*netsim.Second),
+		At:    slow.At + draw.Between(0, 5*netsim.Second),
 	}
 	return netsim.Schedule{slow, loss}
 }

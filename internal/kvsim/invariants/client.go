@@ -86,8 +86,10 @@ func (c *client) advance(now netsim.Clock, out *shell.Outbox) {
 func (c *client) sendNext(now netsim.Clock, out *shell.Outbox) bool {
 	r := c.run
 	number := c.operations[c.next]
-	plan, f := &r.plan[number], &r.opStates[number]
-	if f.Target = plan.Node; r.isAudit(number) {
+	plan := &r.plan[number]
+	f := &r.opStates[number]
+	f.Target = plan.Node
+	if r.isAudit(number) {
 		f.Target = r.NextMember(plan.Node)
 	}
 	// A client that is far behind its plan skips the rest. After unrecoverable losses, nodes may wait longer than the
@@ -112,14 +114,17 @@ func (c *client) sendNext(now netsim.Clock, out *shell.Outbox) bool {
 		value = []byte(plan.Value)
 	}
 	if plan.Op == wire.OpChange {
-		if value = c.encodeChange(plan); value == nil {
-			f.Outcome, c.next = harness.Skipped, c.next+1
+		value = c.encodeChange(plan)
+		if value == nil {
+			f.Outcome = harness.Skipped
+			c.next = c.next + 1
 			return false
 		}
 	}
 	if r.isAudit(number) {
 		r.Settle()
-		c.last, c.before = r.auditTokenSource(number), -1
+		c.last = r.auditTokenSource(number)
+		c.before = -1
 	} else if plan.Fresh && c.last >= 0 {
 		c.newSession()
 	}
@@ -127,10 +132,19 @@ func (c *client) sendNext(now netsim.Clock, out *shell.Outbox) bool {
 	if plan.Op.IsCausallyConsistent() || r.isAudit(number) {
 		tokens = c.tokensFor(number)
 	}
-	f.Sent, f.Invoked = true, now.Mono
-	c.waiting, c.deadline = true, now.Mono+plan.Timeout
+	f.Sent = true
+	f.Invoked = now.Mono
+	c.waiting = true
+	c.deadline = now.Mono + plan.Timeout
 	r.requests[number] = shell.Request{Request: core.Request{
-		ID: core.RequestID(number + 1), Op: plan.Op, Key: plan.Key, Value: value, Tokens: tokens, Shard: plan.Shard, Copies: plan.Copies, TTL: plan.TTL,
+		ID:     core.RequestID(number + 1),
+		Op:     plan.Op,
+		Key:    plan.Key,
+		Value:  value,
+		Tokens: tokens,
+		Shard:  plan.Shard,
+		Copies: plan.Copies,
+		TTL:    plan.TTL,
 	}}
 	if plan.Op == wire.OpChange {
 		r.requests[number].Key = ""
@@ -267,7 +281,9 @@ func (r *run) checkEndedOperation(opIndex int32, response *core.Response) {
 // response reveals.
 func (r *run) observeResponse(opIndex int32, response *core.Response) {
 	f := &r.opStates[opIndex]
-	f.token, f.Status, f.dot = string(response.Token), response.Status, response.Dot
+	f.token = string(response.Token)
+	f.Status = response.Status
+	f.dot = response.Dot
 	f.got = causal.Context{Vector: f.got.Vector[:0]}
 	r.scratch, r.vector, f.tokenErr = r.Known.Tokens.Merge(&f.got, f.token, r.scratch, r.vector)
 	page := r.plan[opIndex].Op == wire.OpList && response.Status == wire.StatusAnswered

@@ -162,9 +162,13 @@ func (s *Scenario) applyModifiers(names []string) error {
 			continue
 		}
 		a.apply(s)
-		s.Name, s.Modifiers = s.Name+"+"+a.Name, append(s.Modifiers, a.Name)
+		s.Name = s.Name + "+" + a.Name
+		s.Modifiers = append(s.Modifiers, a.Name)
 		if !a.faultFree { // see UncheckedRules
-			s.DiskHangTolerance, s.MaxLateWriteDelay, s.ExpiryTolerance, s.Linearizable = 0, 0, 0, s.Linearizable && s.Servers == 1
+			s.DiskHangTolerance = 0
+			s.MaxLateWriteDelay = 0
+			s.ExpiryTolerance = 0
+			s.Linearizable = s.Linearizable && s.Servers == 1
 		}
 	}
 	return nil

@@ -95,7 +95,8 @@ var _ = define(harness.RequestsRules, workloadRule{
 // hasRevealedFalseSync reports whether an audit request has failed because the audit itself made a node start over. That
 // node rejects requests until it has rejoined, and requests that need its lost writes wait as long.
 func (r *run) hasRevealedFalseSync(o *harness.Observation) bool {
-	f, late := &r.opStates[o.Number], r.Impact.StartedOverLate
+	f := &r.opStates[o.Number]
+	late := r.Impact.StartedOverLate
 	if o.Response == nil {
 		return late != 0 && slices.ContainsFunc(f.Need.Vector, r.Known.IsWriteLost)
 	}

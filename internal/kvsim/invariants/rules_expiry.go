@@ -26,7 +26,8 @@ var _ = define(harness.ExpiryRules, workloadRule{
 			return fmt.Errorf("%s reported %s as expired %d ms before any clock reached its expiry time", r.Names[o.Server.Index], w.Order.Dot, early)
 		}
 		if early := w.Expires().Millis() - r.RightTime(); early > time.Second.Milliseconds() && r.AreFastClocksOutvoted() {
-			return fmt.Errorf("%s reported %s as expired %d ms early, although only one clock has been fast", r.Names[o.Server.Index], w.Order.Dot, early)
+			return fmt.Errorf("%s reported %s as expired %d ms early, although only one clock has been fast",
+				r.Names[o.Server.Index], w.Order.Dot, early)
 		}
 		return nil
 	},
@@ -48,8 +49,13 @@ func (r *run) recordsExpiry(token *causal.Context, w *harness.Write) bool {
 }
 
 var _ = define(harness.ExpiryRules, workloadRule{
-	name: "key.stays_expired", spec: 19, scenario: "expiring", at: harness.AtClientResponse, severity: harness.SeverityNonFatal, needsHonestDisk: true,
-	description: "A client whose token has passed a key's expiry time never reads that value again.",
+	name:            "key.stays_expired",
+	spec:            19,
+	scenario:        "expiring",
+	at:              harness.AtClientResponse,
+	severity:        harness.SeverityNonFatal,
+	needsHonestDisk: true,
+	description:     "A client whose token has passed a key's expiry time never reads that value again.",
 	check: func(r *run, o *harness.Observation) error {
 		w := r.Known.LookupWrite(o.Response.Dot)
 		if w == nil || harness.EquivalentReadStatus(o.Response.Status, o.Response.Value) != wire.StatusFound {

@@ -67,10 +67,13 @@ var _ = define(harness.QueriesRules, workloadRule{
 // expectedQueryResponse returns the response to a cluster query that a configuration implies. It uses the assignments
 // directly, and not the derived fields that the machine uses.
 func expectedQueryResponse(c *view.Configuration, self view.IncarnationID, query *Operation) core.Response {
-	want, shards := core.Response{Status: wire.StatusAnswered}, len(c.Layout.Shards())
-	shardOf, closed := map[view.IncarnationID]shard.ID{}, false
+	want := core.Response{Status: wire.StatusAnswered}
+	shards := len(c.Layout.Shards())
+	shardOf := map[view.IncarnationID]shard.ID{}
+	closed := false
 	for a := range harness.PointersTo(c.Assignments) {
-		if closed = closed || a.Stage == view.Closed; a.Stage != view.Closed && a.Stage != view.Interim && !a.Target {
+		closed = closed || a.Stage == view.Closed
+		if a.Stage != view.Closed && a.Stage != view.Interim && !a.Target {
 			shardOf[a.Life] = a.Shard
 		}
 	}

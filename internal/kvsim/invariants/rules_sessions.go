@@ -154,7 +154,8 @@ var _ = define(harness.SessionsRules, workloadRule{
 		want.Vector = r.Known.Newest.RemoveRetiredReplicas(want.Vector, want.Epoch)
 		r.vector = want.Vector
 		if got := o.Token.Reached; got < want.Reached || got > r.Known.Clock {
-			return fmt.Errorf("the response's token has the reached time %d, which must be between %d and %d", got, want.Reached, r.Known.Clock)
+			return fmt.Errorf("the response's token has the reached time %d, which must be between %d and %d",
+				got, want.Reached, r.Known.Clock)
 		}
 		if got := o.Token; got.Epoch != want.Epoch || got.Clock != want.Clock || !slices.Equal(got.Vector, want.Vector) {
 			return fmt.Errorf("the response's token has epoch %d, time %s and vector %s, but the request and the version imply epoch %d, time %s and vector %s",

@@ -49,7 +49,8 @@ func (r *Runner) Replay(c *lab.Case, o lab.Options) lab.Result {
 
 // RunWith runs one seed with options. The caller owns the result, including its failure.
 func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
-	s, run := &r.scenario, r.run
+	s := &r.scenario
+	run := r.run
 	s.Phases = r.phases // the previous run may have replaced them
 	s.Phases = cmp.Or(options.Phases, s.ChoosePhases(netsim.Seed(seed)))
 	result := lab.RunSimulation(lab.Setup[shell.Packet]{
@@ -61,8 +62,10 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 		Judge: func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return run.FinalFailure(violation) },
 		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
 			run.ReportTier(result)
-			result.Details, result.Recovery = run.computeStats(result.Faults), run.recoveryTime()
-			if run.addSweepCounters(result); s.SendsChanges {
+			result.Details = run.computeStats(result.Faults)
+			result.Recovery = run.recoveryTime()
+			run.addSweepCounters(result)
+			if s.SendsChanges {
 				result.Excused = append(result.Excused, uncheckedHistory)
 			}
 			if options.Tell {
@@ -70,7 +73,9 @@ func (r *Runner) RunWith(seed uint64, options Options) lab.Result {
 			}
 		},
 	}, options.Options)
-	result.Seed, result.Scenario, result.Operations = seed, s.Name, int(run.repairs)
+	result.Seed = seed
+	result.Scenario = s.Name
+	result.Operations = int(run.repairs)
 	if counts := shell.StatsOf(&result); counts.Operations > 0 {
 		result.Answered = int(counts.Operations - counts.Unanswered)
 	}

@@ -91,7 +91,8 @@ func (w swarmSystem) tierOf(seed uint64) harness.Tier {
 // chooseScenario picks the scenario for a seed. It first picks a density of modifiers: few modifiers exercise each
 // feature in depth, and many make features interact.
 func (w swarmSystem) chooseScenario(seed uint64) Scenario {
-	draw, tier := netsim.Seed(seed).Stream("mix"), max(w.tierOf(seed), harness.Safety)
+	draw := netsim.Seed(seed).Stream("mix")
+	tier := max(w.tierOf(seed), harness.Safety)
 	s, _ := ScenarioNamed(w.lots[draw.Below(uint64(len(w.lots)))])
 	for s.FalseSyncs.Count > 0 && tier != harness.Disaster {
 		s, _ = ScenarioNamed(w.lots[draw.Below(uint64(len(w.lots)))])
@@ -146,7 +147,8 @@ func (w swarmSystem) Toward(t lab.Tally) lab.System {
 	if err != nil {
 		panic(err) // a feature names an unknown modifier
 	}
-	toward.judge, toward.substitute = w.judge, w.substitute
+	toward.judge = w.judge
+	toward.substitute = w.substitute
 	return toward
 }
 

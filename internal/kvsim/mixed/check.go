@@ -43,7 +43,9 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 	}
 	for i := range r.log.Calls {
 		call := &r.log.Calls[i]
-		call.QuorumUp, call.LostAt, call.Unlogged = r.hadQuorum(i), r.lostAt(i).Duration(), r.isUnlogged(i)
+		call.QuorumUp = r.hadQuorum(i)
+		call.LostAt = r.lostAt(i).Duration()
+		call.Unlogged = r.isUnlogged(i)
 		call.BeforeUpgrade = r.wasBeforeUpgrade(netsim.Time(call.Returned))
 	}
 	r.log.ClockErrors = faults.OutvotedClockErrors(r.faults, r.toleratedClocks())
@@ -67,7 +69,9 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 	if v.Call >= 0 {
 		operation := r.log.Attempts[v.Call].Operation
 		f.Related = r.relatedOperations(v.Call, v.Explanation)
-		if f.At, f.Where = netsim.Time(r.log.Calls[v.Call].Returned), r.Names[r.Nodes+r.plan[operation].Client]; operation < r.planned {
+		f.At = netsim.Time(r.log.Calls[v.Call].Returned)
+		f.Where = r.Names[r.Nodes+r.plan[operation].Client]
+		if operation < r.planned {
 			f.Operation = operation + 1
 		}
 	}
@@ -100,7 +104,8 @@ func (r *run) relatedOperations(culprit int, explanation string) *[]int {
 
 // consultOracle gives the history to the oracle, with the imports, and up to the end of the guarantees.
 func (r *run) consultOracle() *oracle.Violation {
-	imports, end := r.importCalls(), r.endOfGuarantees()
+	imports := r.importCalls()
+	end := r.endOfGuarantees()
 	h := oracle.History{Calls: imports, ClockErrors: r.log.ClockErrors}
 	h.AwaitsImports = r.Cluster.RestoresSnapshot && !r.Cluster.RestoresParts // an operator may give up a part
 	for _, call := range r.log.Calls {
@@ -108,7 +113,9 @@ func (r *run) consultOracle() *oracle.Violation {
 			break
 		}
 		if call.Returned >= end {
-			call.Status, call.Results, call.Listed = oracle.Unknown, nil, nil
+			call.Status = oracle.Unknown
+			call.Results = nil
+			call.Listed = nil
 		}
 		h.Calls = append(h.Calls, call)
 	}
@@ -147,7 +154,8 @@ func (r *run) stats(result *lab.Result) (s shell.Stats) {
 		if calls == nil {
 			continue
 		}
-		if s.Mixed++; r.isProbe(operation) {
+		s.Mixed++
+		if r.isProbe(operation) {
 			s.MustSucceed++
 		}
 	}
@@ -173,9 +181,11 @@ func (r *run) stats(result *lab.Result) (s shell.Stats) {
 			result.Answered++
 		}
 		if c.Changes != nil && (c.Status == oracle.OK || c.Status == oracle.Unconfirmed) {
-			if s.Writes++; c.LostAt != 0 {
+			s.Writes++
+			if c.LostAt != 0 {
 				s.Lost++
-				result.Excused = append(result.Excused, fmt.Sprintf("%s: the write of %s, from %v on", oracle.DestroyedDisks.Name, c.Name, c.LostAt))
+				result.Excused = append(result.Excused, fmt.Sprintf("%s: the write of %s, from %v on",
+					oracle.DestroyedDisks.Name, c.Name, c.LostAt))
 			}
 		}
 	}
@@ -205,7 +215,8 @@ func (r *run) afterWrite(_ *harness.Run, o *harness.Observation) {
 // isUnlogged reports whether call i is a write that has reached no node that could record it. The coordinator of a
 // transaction may respond while the record of its failure is still on the way.
 func (r *run) isUnlogged(i int) bool {
-	call, seen := &r.log.Calls[i], r.CallOf(r.log.Attempts[i].Request.ID)
+	call := &r.log.Calls[i]
+	seen := r.CallOf(r.log.Attempts[i].Request.ID)
 	switch {
 	case call.Changes == nil:
 		return false
@@ -214,7 +225,8 @@ func (r *run) isUnlogged(i int) bool {
 	case call.Status != oracle.Rejected:
 		return false
 	}
-	home, until := workload.HomeSlot(call.ID, call.Changes), call.Returned
+	home := workload.HomeSlot(call.ID, call.Changes)
+	until := call.Returned
 	for j := range r.log.Calls {
 		if other := &r.log.Calls[j]; len(call.Changes) > 1 && other.ID == call.ID {
 			until = max(until, other.Returned)

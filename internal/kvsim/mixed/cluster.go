@@ -26,15 +26,19 @@ const (
 // WithParameters returns the scenario on another cluster or with other clients, described by parameters such as
 // "nodes=100", and with the modifiers that are named among them.
 func (s Scenario) WithParameters(parameters []string) (_ Scenario, err error) {
-	base, shardSize, hasShards := s.ID, s.Nodes/s.Shards, false
+	base := s.ID
+	shardSize := s.Nodes / s.Shards
+	hasShards := false
 	for _, parameter := range parameters {
 		name, value, hasValue := strings.Cut(parameter, "=")
-		if s.ID += "+" + parameter; !hasValue {
+		s.ID += "+" + parameter
+		if !hasValue {
 			s.Modifiers = append(slices.Clone(s.Modifiers), name)
 			continue
 		}
 		if name == "consistency" {
-			if s.Consistency = workload.Consistency(value); s.Consistency != workload.Strong && s.Consistency != workload.AllSettings {
+			s.Consistency = workload.Consistency(value)
+			if s.Consistency != workload.Strong && s.Consistency != workload.AllSettings {
 				return s, fmt.Errorf("consistency must be %s or %s, got %q", workload.Strong, workload.AllSettings, value)
 			}
 			continue

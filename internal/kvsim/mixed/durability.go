@@ -23,14 +23,16 @@ func (r *run) lostAt(i int) netsim.Time {
 	if first := r.log.FirstAttempt(call); call.Replayed && first.NoQuorum {
 		origin = first
 	}
-	plain, invoked := !origin.IsCommand() && origin.Commit != oracle.Committed, netsim.Time(origin.Invoked)
+	plain := !origin.IsCommand() && origin.Commit != oracle.Committed
+	invoked := netsim.Time(origin.Invoked)
 	var gone []view.IncarnationID
 	for n, l := range r.Losses {
 		if call.Changes == nil || l.At < invoked && !r.Known.HasWrittenSince(l.Life, invoked) {
 			continue
 		}
 		gone = append(gone, l.Life)
-		losesLog, losesPlain := destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], call), plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
+		losesLog := destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], call)
+		losesPlain := plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
 		if (losesLog || losesPlain) && (!call.Status.Definite() || r.HasLostWriteOf(r.log.Attempts[i].Request.ID, r.log.Attempts[i].Response, func(of *harness.ReplicaRecord) bool {
 			return losesLog || losesPlain && slices.Contains(gone, of.Life) // the writer may have handed its slots over
 		})) {
@@ -65,9 +67,12 @@ func (r *run) repeatsDestroyedCommand(call *oracle.Call) bool {
 	if call.ID == "" || call.Replayed || call.Status == oracle.Rejected {
 		return false
 	}
-	at := slices.IndexFunc(r.log.Calls, func(c oracle.Call) bool { return c.ID == call.ID && c.Status.Definite() && c.Returned < call.Invoked })
+	at := slices.IndexFunc(r.log.Calls, func(c oracle.Call) bool {
+		return c.ID == call.ID && c.Status.Definite() && c.Returned < call.Invoked
+	})
 	for n := 0; at >= 0 && n < len(r.Losses); n++ {
-		first, lost := &r.log.Calls[at], r.Losses[n].At
+		first := &r.log.Calls[at]
+		lost := r.Losses[n].At
 		isBetween := first.Invoked <= lost.Duration() && lost.Duration() <= call.Returned
 		if isBetween && destroysLogMajority(r.layoutAt(lost-1).Configuration, r.Losses[:n+1], first) {
 			return true

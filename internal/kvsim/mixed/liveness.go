@@ -57,7 +57,12 @@ func (r *run) checkLiveness() *oracle.Violation {
 	for operation, calls := range r.callsByOperation() {
 		isFinal := operation >= r.planned && r.Impact.Abandoned == ""
 		if calls == nil && isFinal && !r.HasHitLowLimit(r.Cluster.Settled) {
-			return &oracle.Violation{Rule: liveness.Name, Call: len(r.log.Calls) - 1, Undecided: true, Explanation: "the run ended before all final reads were sent"}
+			return &oracle.Violation{
+				Rule:        liveness.Name,
+				Call:        len(r.log.Calls) - 1,
+				Undecided:   true,
+				Explanation: "the run ended before all final reads were sent",
+			}
 		}
 		if calls == nil {
 			continue
@@ -84,7 +89,8 @@ func (r *run) checkLiveness() *oracle.Violation {
 // rejected one that needs no other node.
 func (r *run) checkIsolatedNodes() *oracle.Violation {
 	for i := range r.log.Calls {
-		call, a := &r.log.Calls[i], &r.log.Attempts[i]
+		call := &r.log.Calls[i]
+		a := &r.log.Attempts[i]
 		request := r.plan[a.Operation].Request.(workload.Request)
 		isTrial := request.Once && request.Aside && len(call.Changes) == 1 && r.plan[a.Operation].Timeout >= workload.LongTimeout
 		if !isTrial || r.Tier() != harness.Service || !r.wasIsolated(a.Node, a.At-recoveryTime, netsim.Time(call.Returned)) {
@@ -111,7 +117,8 @@ func (r *run) checkIsolatedNodes() *oracle.Violation {
 // wasIsolated reports whether a node was cut off from the core throughout a period, and no node had a lesser fault.
 func (r *run) wasIsolated(node int, from, to netsim.Time) bool {
 	_, onlyOutages := faults.Outages(r.faults, r.Nodes, from, to)
-	isolated, running := false, true
+	isolated := false
+	running := true
 	for f := range harness.PointersTo(r.faults) {
 		if impact.Overlaps(f, from, to) && f.Effect.Nodes.Has(r.hostOf(node)) {
 			isolated = true

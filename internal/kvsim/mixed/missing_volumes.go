@@ -91,7 +91,8 @@ var servesWithoutVolumes = oracle.Rule{
 // checkServiceWithoutVolumes returns a violation of servesWithoutVolumes, or nil.
 func (r *run) checkServiceWithoutVolumes() *oracle.Violation {
 	for i := range r.log.Calls {
-		call, a := &r.log.Calls[i], &r.log.Attempts[i]
+		call := &r.log.Calls[i]
+		a := &r.log.Attempts[i]
 		q := a.Request
 		isPlain := q.Op.AppliesToKey() && !q.If.Asked && !q.Quorum && q.Copies == core.CopiesOne && len(q.Tokens) == 0
 		isUnserved := a.Response != nil && (a.Response.Status == wire.StatusShardDown || a.Response.Status == wire.StatusForming)
@@ -123,7 +124,11 @@ func (r *run) lacksOnlyVolumes(from, to netsim.Time) bool {
 func (s Scenario) initialOwners(c *harness.Cluster, index int) (owners []netsim.NodeID) {
 	proposal := view.BootstrapProposal{ShardCount: s.Shards}
 	for i, name := range s.Cast().Names[:s.founders()] {
-		proposal.Founders = append(proposal.Founders, view.InitialMember{Address: name, Life: view.IncarnationID(i + 1), Location: c.Locations[i]})
+		proposal.Founders = append(proposal.Founders, view.InitialMember{
+			Address:  name,
+			Life:     view.IncarnationID(i + 1),
+			Location: c.Locations[i],
+		})
 	}
 	for _, member := range view.InitialConfiguration(proposal).Shards[index].Serving {
 		owners = append(owners, netsim.NodeID(member))

@@ -82,7 +82,8 @@ func (s Scenario) applyModifiers(c *harness.Cluster) {
 	if len(s.Modifiers) == 0 {
 		return
 	}
-	phases, events := c.Phases, c.MaxEvents
+	phases := c.Phases
+	events := c.MaxEvents
 	c.RequireProbes(core.ProbeForwardRetried, core.ProbeKeyLocked, core.ProbeIntentMet, core.ProbeWriteReplayed, core.ProbeMandateSought) // the triggers of the modifier ambushes
 	for _, m := range harness.Modifiers {
 		if slices.Contains(s.Modifiers, m.Name) {
@@ -105,11 +106,20 @@ func (s Scenario) applyModifiers(c *harness.Cluster) {
 		c.RequireProbes(harness.ProbeRestores) // so that it can trigger faults
 		c.LatestPartRemedy = faultsEnd / 2
 	}
-	c.Phases, c.MaxEvents = lab.Phases{ChaosEnd: phases.ChaosEnd, Settled: phases.Settled + repairTime, End: phases.End + repairTime}, 4*events
-	c.Faults.Count, c.FalseSyncs.Count, c.Lags = c.Faults.Count/4, c.FalseSyncs.Count/2, netsim.Swarm{}
+	c.Phases = lab.Phases{ChaosEnd: phases.ChaosEnd, Settled: phases.Settled + repairTime, End: phases.End + repairTime}
+	c.MaxEvents = 4 * events
+	c.Faults.Count = c.Faults.Count / 4
+	c.FalseSyncs.Count = c.FalseSyncs.Count / 2
+	c.Lags = netsim.Swarm{}
 	if a := &c.Administration; s.hasLateNode() {
-		c.Servers, c.Founders, c.Late = s.Nodes, s.founders(), netsim.Range{Min: 2 * second, Max: 8 * second}
-		a.Operations, a.From, a.To, a.MaxTimeout = a.Operations/2, 2*second, faultsEnd, workload.LongTimeout
-		a.MostShards, a.LeastMembers = min(s.Shards+1, s.Nodes/2), max(3, s.Nodes-2)
+		c.Servers = s.Nodes
+		c.Founders = s.founders()
+		c.Late = netsim.Range{Min: 2 * second, Max: 8 * second}
+		a.Operations = a.Operations / 2
+		a.From = 2 * second
+		a.To = faultsEnd
+		a.MaxTimeout = workload.LongTimeout
+		a.MostShards = min(s.Shards+1, s.Nodes/2)
+		a.LeastMembers = max(3, s.Nodes-2)
 	}
 }

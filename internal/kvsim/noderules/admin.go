@@ -60,8 +60,10 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 			view.Done: at >= 0 && !IsStaying(after, op.Address), view.Unsafe: before.ReplicaCount > 0,
 		}
 	case view.AddMember:
-		at, known := before.MemberAt(op.Address), op.Shard != 0 && int(op.Shard) <= len(before.Shards)
-		if allowed = map[view.Result]bool{view.NoShard: !known, view.NotFound: at < 0}; !known || at < 0 {
+		at := before.MemberAt(op.Address)
+		known := op.Shard != 0 && int(op.Shard) <= len(before.Shards)
+		allowed = map[view.Result]bool{view.NoShard: !known, view.NotFound: at < 0}
+		if !known || at < 0 {
 			break
 		}
 		m := &before.Members[at]
@@ -161,7 +163,8 @@ func contradictionOf(f *harness.Call, d *harness.AdminDecision, taken bool) stri
 
 // isDecidedBy reports whether a decision may be that of an admin request.
 func isDecidedBy(f *harness.Call, d *harness.AdminDecision) bool {
-	request, matches := f.Request, false
+	request := f.Request
+	matches := false
 	switch op := d.Operation.(type) {
 	case view.Invite:
 		matches = request.Op == wire.OpInvite && op.Address == f.Member

@@ -58,7 +58,9 @@ func recordDelivery(r *harness.Run, o *harness.Observation) {
 	if r.Received == nil {
 		return
 	}
-	all, link, now := harness.RunState[Deliveries](r), deliveryLink{r.Received.From, o.Server.Index}, r.World.Now()
+	all := harness.RunState[Deliveries](r)
+	link := deliveryLink{r.Received.From, o.Server.Index}
+	now := r.World.Now()
 	d := (*all)[link]
 	if o.Server.Elapsed(d.Last) >= netsim.Time(o.Server.Settings.ReplaceAfter) {
 		d.EndOfPause = now

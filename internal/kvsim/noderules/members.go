@@ -276,12 +276,15 @@ var _ = define(harness.MembersRules, harness.Rule{
 	Description: "A node that an operator has removed does not join again without an invitation or, with a replica count, a restart.",
 	Updates:     harness.StateUpdates{harness.AtBoot | harness.AtChange: updateRecentRestart},
 	Check: func(r *harness.Run, o *harness.Observation) error {
-		s, c := o.Server, r.Known.Newest
+		s := o.Server
+		c := r.Known.Newest
 		if harness.ProcessState[recentRestart](s).life == s.FormerLife {
 			return nil
 		}
 		address := r.Names[s.Index]
-		isInvited := slices.ContainsFunc(r.AdminCalls, func(f *harness.Call) bool { return f.Request.Op == wire.OpInvite && f.Member == address })
+		isInvited := slices.ContainsFunc(r.AdminCalls, func(f *harness.Call) bool {
+			return f.Request.Op == wire.OpInvite && f.Member == address
+		})
 		// A node with a new disk may have taken the address again, and been removed again.
 		if isInvited || c.MemberAt(address) >= 0 || c.WasEvicted(s.FormerLife) || !c.HasEnded(s.FormerLife) || r.HasLostDisk(s.Index) {
 			return nil

@@ -136,9 +136,12 @@ func canonicalChanges(changes []Change) string {
 // initEvent fills in the times, the writes and the observed values of e from its request and response.
 func (a *historyChecker) initEvent(e *event) {
 	c := &a.Calls[e.result]
-	e.lostAt, e.prior, e.past = a.earliestLoss(e, c), newBitset(len(a.events)), newBitset(len(a.events))
+	e.lostAt = a.earliestLoss(e, c)
+	e.prior = newBitset(len(a.events))
+	e.past = newBitset(len(a.events))
 	if first := a.FirstAttempt(c); c.Replayed && (first.NoQuorum || c.NoQuorum) { // one of the attempts has w=1
-		e.command, e.invoked = false, first.Invoked
+		e.command = false
+		e.invoked = first.Invoked
 	}
 	if c.Commit == Committed && len(c.Changes) == 1 && c.Changes[0].isUpdate() { // the store found that the key expires
 		e.command = true
@@ -154,7 +157,8 @@ func (a *historyChecker) initEvent(e *event) {
 		return
 	}
 	for i := range c.Changes {
-		change, result := &c.Changes[i], (*Result)(nil)
+		change := &c.Changes[i]
+		result := (*Result)(nil)
 		if e.status.Definite() {
 			result = &c.Results[i]
 		}
@@ -169,10 +173,13 @@ func (a *historyChecker) initEvent(e *event) {
 			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
 			w.revision = c.Imported
 			if result != nil {
-				w.expires, w.removed = result.Expires, result.Removed
+				w.expires = result.Expires
+				w.removed = result.Removed
 				w.revision = result.Revision
 			}
-			e.writes, a.writes[change.Key], a.total = append(e.writes, w), append(a.writes[change.Key], w), a.total+1
+			e.writes = append(e.writes, w)
+			a.writes[change.Key] = append(a.writes[change.Key], w)
+			a.total = a.total + 1
 		}
 	}
 }

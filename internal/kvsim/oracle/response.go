@@ -72,7 +72,8 @@ func isValidResult(c *Change, r *Result) bool {
 func (a *historyChecker) checkIdempotency() *Violation {
 	owners := make(map[[2]string]*event) // by idempotency key and smallest key: the command that got a definite response
 	for i := range a.Calls {
-		c, e := &a.Calls[i], a.eventOf[i]
+		c := &a.Calls[i]
+		e := a.eventOf[i]
 		sharesID := func(other Call) bool {
 			// A command that timed out after its condition had failed is rejected, but the failure may still be recorded.
 			mayBeRecorded := !other.Unlogged && (other.Status != Rejected || slices.ContainsFunc(other.Changes, func(c Change) bool { return c.isConditional() }))

@@ -108,11 +108,18 @@ func (m *serialModel) firstFailingEvent(ops []serialOp, fails func(porcupine.Che
 }
 
 func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
-	m = &serialModel{historyChecker: a, keys: make(map[string]int), exact: make(map[string]bool), tracked: newBitset(a.total), tokens: make(map[string]uint64)}
+	m = &serialModel{
+		historyChecker: a,
+		keys:           make(map[string]int),
+		exact:          make(map[string]bool),
+		tracked:        newBitset(a.total),
+		tokens:         make(map[string]uint64),
+	}
 	for i := range a.Calls {
 		for _, key := range a.Calls[i].AllKeys() {
 			if _, known := m.keys[key]; !known {
-				m.keys[key], m.exact[key] = len(m.keys), a.isExact(key)
+				m.keys[key] = len(m.keys)
+				m.exact[key] = a.isExact(key)
 			}
 		}
 	}
@@ -250,7 +257,8 @@ func (m *serialModel) step(s *serialState, o *serialOp) *serialState {
 			}
 		case w.deletesAbsentKey:
 		case w.replacesWholeValue():
-			k.base, k.updates = w, newBitset(m.total)
+			k.base = w
+			k.updates = newBitset(m.total)
 		case m.tracked.has(w.id):
 			k.updates = k.updates.with(w.id)
 		}

@@ -39,10 +39,14 @@ type Run struct {
 // Start returns a run at time zero.
 func Start(s Setup) (*Run, error) {
 	const eventsPerNodeAndSecond = 10_000 // far more than any test needs
-	s.Core, s.Shell = s.Core.WithDefaults(), harness.ShellSettings{CompletionTimeout: netsim.Second, PausesCollection: true}
-	s.ChaosEnd, s.Settled, s.MaxEvents = s.End, s.End, eventsPerNodeAndSecond*uint64(s.Servers)*uint64(s.End/netsim.Second)
+	s.Core = s.Core.WithDefaults()
+	s.Shell = harness.ShellSettings{CompletionTimeout: netsim.Second, PausesCollection: true}
+	s.ChaosEnd = s.End
+	s.Settled = s.End
+	s.MaxEvents = eventsPerNodeAndSecond * uint64(s.Servers) * uint64(s.End/netsim.Second)
 	s.SampleOneIn = 16 // the tests write hundreds of keys
-	r, rules := &Run{setup: s}, harness.MergeRules(noderules.Rules(), writerules.Rules())
+	r := &Run{setup: s}
+	rules := harness.MergeRules(noderules.Rules(), writerules.Rules())
 	if s.AfterStep != nil {
 		rules = append(rules, &harness.Rule{Updates: harness.StateUpdates{harness.AtStep: func(_ *harness.Run, o *harness.Observation) { s.AfterStep(o.Server) }}})
 	}

@@ -51,10 +51,12 @@ func describeMessage(m *wire.Message) string {
 	case *wire.HealthChange:
 		return "change of health" + describeHealth(b.Health)
 	case *wire.DurabilityReport:
-		return fmt.Sprintf("durability report, applied %s, next write after %s, ready to collect %t, has tombstones %t, watermark %s in epoch %d over %s", b.Have, b.Promise, b.Ready, b.Wanted, b.Watermark.Clock, b.Watermark.Epoch, b.Watermark.Vector)
+		return fmt.Sprintf("durability report, applied %s, next write after %s, ready to collect %t, has tombstones %t, watermark %s in epoch %d over %s",
+			b.Have, b.Promise, b.Ready, b.Wanted, b.Watermark.Clock, b.Watermark.Epoch, b.Watermark.Vector)
 	case *wire.LogAppend:
 		if e := b.Entry; e != nil {
-			return fmt.Sprintf("%sentry %d of log %d after %d, term %d, commit %d", describeFirstWrite(e.Versions), e.ID, b.Log, e.Prev, b.Term, b.Commit)
+			return fmt.Sprintf("%sentry %d of log %d after %d, term %d, commit %d",
+				describeFirstWrite(e.Versions), e.ID, b.Log, e.Prev, b.Term, b.Commit)
 		}
 		return fmt.Sprintf("leader of log %d, term %d, commit %d, barrier %d", b.Log, b.Term, b.Commit, b.Barrier)
 	case *wire.LogAck:
@@ -65,7 +67,8 @@ func describeMessage(m *wire.Message) string {
 		}
 		return fmt.Sprintf("vote request in log %d, term %d, last entry %d", b.Log, b.Term, b.Last)
 	case *wire.Batch:
-		return fmt.Sprintf("%sbatch of replica %d, (%d, %d], %d writes for %d slots", describeFirstWrite(b.Writes), b.Replica, b.From, b.To, len(b.Writes), b.Slots.Len())
+		return fmt.Sprintf("%sbatch of replica %d, (%d, %d], %d writes for %d slots",
+			describeFirstWrite(b.Writes), b.Replica, b.From, b.To, len(b.Writes), b.Slots.Len())
 	case *wire.Deferral:
 		return fmt.Sprintf("deferral of %d slots", b.Slots.Len())
 	case *wire.Pull:
@@ -94,7 +97,8 @@ func describeMessage(m *wire.Message) string {
 	case *wire.Propose:
 		return fmt.Sprintf("proposal for the configuration log, %d bytes", len(b.Entry))
 	case *wire.Notice:
-		return fmt.Sprintf("notice, clock %d ms, wants reply %t, stopping %t, acknowledges shutdown %t", b.Wall, b.Asked, b.Stopping, b.Parted)
+		return fmt.Sprintf("notice, clock %d ms, wants reply %t, stopping %t, acknowledges shutdown %t",
+			b.Wall, b.Asked, b.Stopping, b.Parted)
 	case *wire.Release:
 		return fmt.Sprintf("release %d, wants reply %t", b.Number, b.Asked)
 	case *wire.Absences:

@@ -133,10 +133,12 @@ func (ps *Pages) Start(now netsim.Clock, r *Request, out *Outbox) {
 
 // restart starts or restarts a page.
 func (ps *Pages) restart(p *pendingPage) {
-	c, q := ps.Machine.Configuration(), p.request.Query
+	c := ps.Machine.Configuration()
+	q := p.request.Query
 	tokens := p.tokens
 	if w := p.request.Watch; w != nil {
-		if q.Since = (&page.WatchPosition{}); c != nil && w.Token != "" {
+		q.Since = (&page.WatchPosition{})
+		if c != nil && w.Token != "" {
 			q.Since, _ = page.ParseWatchPosition(c, w.Token)
 		}
 		q.OwnKeys = !p.request.Snapshot
@@ -145,12 +147,15 @@ func (ps *Pages) restart(p *pendingPage) {
 		}
 	}
 	if s := p.snapshot; s != nil {
-		c, q.Least = s.configuration, &s.start
+		c = s.configuration
+		q.Least = &s.start
 	}
 	q.Window, q.SplitParts = partWindow, 1 // even the few keys of a run are fetched in several ranges
 	p.Page = page.New(c, q, tokens)
 	p.configuration = c
-	p.requested, p.completing, p.resumes = nil, false, 0
+	p.requested = nil
+	p.completing = false
+	p.resumes = 0
 }
 
 // Advance continues all pages as far as possible without waiting. durable is the position up to which the node's disk
@@ -250,11 +255,13 @@ func (p *pendingPage) response(out *Outbox) *Response {
 	}
 	r := &Response{Response: core.Response{ID: p.request.ID, Status: wire.StatusAnswered, After: p.after}, Entries: p.Entries()}
 	if p.isStrongRead() {
-		r.Entries, r.Token = entriesOf(p.reading.Value), p.reading.Token
+		r.Entries = entriesOf(p.reading.Value)
+		r.Token = p.reading.Token
 		return r
 	}
 	if s := p.snapshot; s != nil {
-		r.Entries, r.Barrier = append(s.drained, r.Entries...), !s.stale
+		r.Entries = append(s.drained, r.Entries...)
+		r.Barrier = !s.stale
 	}
 	r.End, r.More, r.Token = p.RangeEndAndToken()
 	if p.request.Watch != nil {
@@ -262,7 +269,8 @@ func (p *pendingPage) response(out *Outbox) *Response {
 		r.Clock = position.Expired
 		r.EventID = position.ResumeID(p.configuration, string(r.Token))
 	}
-	if r.Torn = p.MayLackDependencies(); r.Torn {
+	r.Torn = p.MayLackDependencies()
+	if r.Torn {
 		out.Probe(ProbePageTorn)
 	}
 	return r

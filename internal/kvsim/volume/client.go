@@ -60,7 +60,11 @@ type client struct {
 func (r *run) newClient(index int) *client {
 	c := &client{run: r}
 	for _, o := range r.operations {
-		s := &stream{Operation: o, request: o.Request.(request), draw: netsim.Seed(r.Seed).Stream("operation", uint64(o.Client), uint64(o.Number))}
+		s := &stream{
+			Operation: o,
+			request:   o.Request.(request),
+			draw:      netsim.Seed(r.Seed).Stream("operation", uint64(o.Client), uint64(o.Number)),
+		}
 		s.total = map[kind]int{fill: s.count, mix: int(netsim.Time(s.count) * o.Timeout * 3 / 2 / second), reshard: 1}[s.kind]
 		if o.Client == index && s.total > 0 {
 			c.streams = append(c.streams, s)

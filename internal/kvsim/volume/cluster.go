@@ -54,14 +54,17 @@ func (r *run) config() netsim.Config[shell.Packet] {
 	cluster := r.cluster()
 	backups := r.backups(cluster)
 	r.harness = harness.NewRun(cluster, r, append(harness.MergeRules(noderules.Rules(), writerules.Rules()), &harness.Rule{
-		Updates: harness.StateUpdates{harness.AtOutput: func(_ *harness.Run, o *harness.Observation) { r.nodes[o.Server.Index].afterStep() }},
+		Updates: harness.StateUpdates{harness.AtOutput: func(_ *harness.Run, o *harness.Observation) {
+			r.nodes[o.Server.Index].afterStep()
+		}},
 	}, r.bystander.Observer()))
 	config := r.harness.Reset(harness.Case{
 		Seed: netsim.Seed(r.Seed), Branches: r.Branches, Schedule: r.Faults, Names: r.names, Keys: r.keys.names, Backups: backups,
 		Begins: formed, DefersViolations: true,
 	})
 	r.bystander.Join(r.harness)
-	boot, afterEvent := config.Boot, config.Invariant
+	boot := config.Boot
+	afterEvent := config.Invariant
 	config.Boot = func(b netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
 		process := boot(b)
 		if s, ok := process.(*harness.Server); ok {
@@ -95,10 +98,22 @@ func (r *run) backups(c *harness.Cluster) (backups [][]harness.Import) {
 		if request.kind != restore || backups != nil && backups[o.Node] != nil {
 			continue
 		}
-		backups, c.RestoresSnapshot = harness.Resize(backups, r.Nodes), c.RestoresSnapshot || request.snapshot
+		backups = harness.Resize(backups, r.Nodes)
+		c.RestoresSnapshot = c.RestoresSnapshot || request.snapshot
 		for key := range request.count {
-			r.calls = append(r.calls, call{session: r.newSession(), node: o.Node, keys: []int{key}, isWrite: true, status: wire.StatusCreated, outcome: checker.Acknowledged})
-			entry := core.BackupEntry{Key: r.keys.names[key], Value: newValue(len(r.calls), r.scale.valueBytes), Time: r.clockAt(-second) + hlc.Time(o.Node)}
+			r.calls = append(r.calls, call{
+				session: r.newSession(),
+				node:    o.Node,
+				keys:    []int{key},
+				isWrite: true,
+				status:  wire.StatusCreated,
+				outcome: checker.Acknowledged,
+			})
+			entry := core.BackupEntry{
+				Key:   r.keys.names[key],
+				Value: newValue(len(r.calls), r.scale.valueBytes),
+				Time:  r.clockAt(-second) + hlc.Time(o.Node),
+			}
 			backups[o.Node] = append(backups[o.Node], harness.Import{BackupEntry: entry, Server: o.Node, Number: key + 1})
 		}
 	}

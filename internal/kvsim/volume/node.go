@@ -61,7 +61,8 @@ func (n *node) holds(key int) bool { return n.slots.Has(n.run.keys.slots[key]) }
 
 func (n *node) afterStep() {
 	r := n.run
-	received, out := n.Run.Received, &n.Run.Output
+	received := n.Run.Received
+	out := &n.Run.Output
 	if out.Forget {
 		clear(n.disk.versions) // unfinished imports survive
 	}

@@ -35,7 +35,8 @@ func (r *run) memoryBound() int {
 // checkMemory returns an error if the node exceeds memoryBound after a step. The keys of a backup that it has yet to
 // import count as data.
 func (n *node) checkMemory() error {
-	m, bound := &n.memory, n.run.memoryBound()
+	m := &n.memory
+	bound := n.run.memoryBound()
 	if m.largest == "" || m.received >= bound/4 { // measuring is slow, and a machine cannot grow by much more than it receives
 		size := sizeBeyondStore(n.Machine)
 		m.received = 0

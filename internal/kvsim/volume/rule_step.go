@@ -29,12 +29,14 @@ func (n *node) checkStep(out *core.Output) error {
 	maxKeys, maxBytes := n.run.stepBounds()
 	keys, written := 0, 0
 	for _, record := range out.Records {
-		if written += len(record.Key) + len(record.Value); record.Key[0] == harness.RecordVersion || record.Key[0] == harness.RecordImport {
+		written += len(record.Key) + len(record.Value)
+		if record.Key[0] == harness.RecordVersion || record.Key[0] == harness.RecordImport {
 			keys++
 		}
 	}
 	if keys > maxKeys || written > maxBytes {
-		return fmt.Errorf("wrote or deleted %d keys and %s of records in one step, want at most %d keys and %s", keys, kib(written), maxKeys, kib(maxBytes))
+		return fmt.Errorf("wrote or deleted %d keys and %s of records in one step, want at most %d keys and %s",
+			keys, kib(written), maxKeys, kib(maxBytes))
 	}
 	for peer, to := range n.run.names[:n.run.Nodes] {
 		sent := 0

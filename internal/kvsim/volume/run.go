@@ -83,7 +83,11 @@ func (s Scenario) newRun(c *lab.Case) *run {
 
 func (r *run) simulate(o lab.Options) lab.Result {
 	if err := r.validate(); err != nil {
-		return lab.Result{Failure: &lab.Failure{Kind: lab.KindUndecided, Name: "invalid capsule", Explanation: "the run cannot be checked: " + err.Error()}}
+		return lab.Result{Failure: &lab.Failure{
+			Kind:        lab.KindUndecided,
+			Name:        "invalid capsule",
+			Explanation: "the run cannot be checked: " + err.Error(),
+		}}
 	}
 	return lab.RunSimulation(lab.Setup[shell.Packet]{
 		Config: r.config,
@@ -91,7 +95,8 @@ func (r *run) simulate(o lab.Options) lab.Result {
 		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.finalFailure(violation) },
 		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
 			r.harness.ReportTier(result)
-			if result.Details = r.stats(result); o.Tell {
+			result.Details = r.stats(result)
+			if o.Tell {
 				result.Story = r.harness.Trace(result, slices.Concat(r.trace, r.bystander.Trace()))
 			}
 		},
@@ -181,7 +186,8 @@ func (r *run) afterEvent(w *netsim.World[shell.Packet]) {
 // sample checks the rules that need the disks of all nodes. It stops the clients early once they have nothing left to
 // show.
 func (r *run) sample() {
-	now, newest := r.world.Now(), r.newestVersions()
+	now := r.world.Now()
+	newest := r.newestVersions()
 	r.faults = r.world.UpdateFaults(r.faults)
 	r.quorums.update(r)
 	for _, f := range r.faults {
@@ -195,24 +201,29 @@ func (r *run) sample() {
 			r.sampled[key] = newest[key]
 		}
 	}
-	lags, text := r.measureLags(r.sampled), ""
+	lags := r.measureLags(r.sampled)
+	text := ""
 	for _, n := range r.nodes {
 		if !r.world.Up(netsim.NodeID(n.id)) {
 			continue
 		}
 		lag := lags[n.id]
 		if lag > r.negligibleLag() {
-			r.laggedAt, text = now, fmt.Sprintf("%s, %s lags by %s", text, n.name, kib(lag))
+			r.laggedAt = now
+			text = fmt.Sprintf("%s, %s lags by %s", text, n.name, kib(lag))
 		}
 		r.fail(appliedRule, n, n.checkApplied(newest))
-		if r.fail(lagRule, n, n.checkLag(lag)); r.isHealthySince(now - freeTime) {
+		r.fail(lagRule, n, n.checkLag(lag))
+		if r.isHealthySince(now - freeTime) {
 			r.fail(memoryRule, n, n.checkFreed())
 		}
 	}
 	if text != "" {
 		r.trace = append(r.trace, lab.TraceEntry{At: now, Text: text[2:]})
 	}
-	if r.sampledAt, r.sampled = now, newest; now > r.ChaosEnd && r.laggedAt < now-sampleInterval && r.isHealthySince(now) && r.hasFinalOwners() {
+	r.sampledAt = now
+	r.sampled = newest
+	if now > r.ChaosEnd && r.laggedAt < now-sampleInterval && r.isHealthySince(now) && r.hasFinalOwners() {
 		r.stopAt = min(r.stopAt, now)
 	}
 }

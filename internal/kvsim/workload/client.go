@@ -163,20 +163,32 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 			c.wake = 0
 			return
 		}
-		if c.wake = c.plan[c.todo[0]].At; c.wake > now.Mono {
+		c.wake = c.plan[c.todo[0]].At
+		if c.wake > now.Mono {
 			return
 		}
-		c.task, c.todo = c.beginTask(c.todo[0], now.Mono), c.todo[1:]
+		c.task = c.beginTask(c.todo[0], now.Mono)
+		c.todo = c.todo[1:]
 		if c.task != nil && c.log.Options.Deadlines {
 			c.beginDeadlines(c.task, now.Mono, out)
 		}
 	}
 	t := c.task
 	call := oracle.Call{
-		Name: t.name, Session: c.session, Invoked: now.Mono.Duration(), Returned: c.log.Phases.End.Duration(), Keys: t.Keys, Changes: t.Changes,
-		ID: t.id, NoQuorum: t.Concern == "1", Majority: t.Concern == "majority" || t.Concern == "all",
-		RequireQuorum: t.Quorum && t.Changes != nil, Strong: t.Quorum && t.Kind == Read, Final: c.plan[t.operation].At >= c.log.Phases.Settled,
-		Delimiter: t.Delimiter, ExpectsRevisions: c.log.Cluster.HasRevisions(),
+		Name:             t.name,
+		Session:          c.session,
+		Invoked:          now.Mono.Duration(),
+		Returned:         c.log.Phases.End.Duration(),
+		Keys:             t.Keys,
+		Changes:          t.Changes,
+		ID:               t.id,
+		NoQuorum:         t.Concern == "1",
+		Majority:         t.Concern == "majority" || t.Concern == "all",
+		RequireQuorum:    t.Quorum && t.Changes != nil,
+		Strong:           t.Quorum && t.Kind == Read,
+		Final:            c.plan[t.operation].At >= c.log.Phases.Settled,
+		Delimiter:        t.Delimiter,
+		ExpectsRevisions: c.log.Cluster.HasRevisions(),
 	}
 	if t.Stream && t.id != "" {
 		call.Stream = t.id[:strings.LastIndexByte(t.id, '.')]
@@ -190,11 +202,14 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	c.log.requests++
 	write := c.identityAt(t)
 	write.Deadline = c.nextDeadline(t, now.Mono)
-	c.pending, c.wake = encode(&call, &t.Request, write), min(t.deadline, now.Mono+t.timeout)
+	c.pending = encode(&call, &t.Request, write)
+	c.wake = min(t.deadline, now.Mono+t.timeout)
 	if t.search != nil && t.search.lastResort >= 0 {
 		c.wake = min(c.wake, now.Mono+briefAttempt)
 	}
-	if c.pending.ID, c.pending.Tokens = c.log.requests, c.token; t.Changes != nil {
+	c.pending.ID = c.log.requests
+	c.pending.Tokens = c.token
+	if t.Changes != nil {
 		c.pending.Until = now.Wall + int64(maxWriteDelay)
 	}
 	if t.Garbled {
@@ -210,7 +225,9 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	if t.Kind == Reshard {
 		c.log.Reshards = append(c.log.Reshards, attempt)
 	} else {
-		c.call, c.log.Calls, c.log.Attempts = len(c.log.Calls), append(c.log.Calls, call), append(c.log.Attempts, attempt)
+		c.call = len(c.log.Calls)
+		c.log.Calls = append(c.log.Calls, call)
+		c.log.Attempts = append(c.log.Attempts, attempt)
 	}
 	out.Send(netsim.NodeID(t.node), shell.Packet{Request: c.pending}, 0)
 }
@@ -255,12 +272,16 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	case original != nil && now >= original.idExpires, original == nil && t.Kind == Resend:
 		return nil
 	case t.Kind == Resend:
-		t.Concern, t.Quorum, t.idExpires = original.Concern, original.Quorum, original.idExpires
-		if t.Changes = slices.Clone(original.Changes); t.Reversed {
+		t.Concern = original.Concern
+		t.Quorum = original.Quorum
+		t.idExpires = original.idExpires
+		t.Changes = slices.Clone(original.Changes)
+		if t.Reversed {
 			slices.Reverse(t.Changes)
 		}
 	case t.Kind == Write:
-		if t.Changes = c.seen.Fill(t.Changes); t.Changes == nil {
+		t.Changes = c.seen.Fill(t.Changes)
+		if t.Changes == nil {
 			return nil
 		}
 		if original != nil {
@@ -274,7 +295,8 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 		}
 		t.Keys = t.ListedKeys()
 	case t.Kind == Snapshot:
-		t.Keys, t.Aside = Keys(), true
+		t.Keys = Keys()
+		t.Aside = true
 	}
 	switch t.id = t.ID; {
 	case t.Kind == Resend:
@@ -283,11 +305,14 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	case t.ID == AutoID && c.log.Options.OmitsGeneratedIDs:
 		t.id = ""
 	case t.Shared:
-		t.id, t.idExpires = c.log.shared.next(operation), now+c.log.BriefWindow/2
+		t.id = c.log.shared.next(operation)
+		t.idExpires = now + c.log.BriefWindow/2
 	case t.Stream:
-		t.id, t.idExpires = c.stream.next(o.Client), now+c.log.BriefWindow/2
+		t.id = c.stream.next(o.Client)
+		t.idExpires = now + c.log.BriefWindow/2
 	case t.ID == AutoID:
-		t.id, t.idExpires = wire.GeneratedIDPrefix+t.name, now+c.log.BriefWindow/2
+		t.id = wire.GeneratedIDPrefix + t.name
+		t.idExpires = now + c.log.BriefWindow/2
 	}
 	if t.Default {
 		t.search = c.newQuorumSearch(t.allKeys())
@@ -295,8 +320,10 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	if c.resume != nil {
 		c.resume()
 	}
-	if c.resume = nil; t.Aside {
-		session, token := c.session, c.token
+	c.resume = nil
+	if t.Aside {
+		session := c.session
+		token := c.token
 		c.resume = func() { c.session, c.token, c.watcher = session, token, shell.Watcher{} }
 	}
 	if t.Fresh || t.Aside {
@@ -307,7 +334,8 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 
 // finishAttempt ends the current attempt, and decides whether to retry. response is nil after a timeout.
 func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
-	t, request := c.task, c.pending
+	t := c.task
+	request := c.pending
 	c.pending, c.wake = nil, now+netsim.Microsecond // the oracle needs the next call to begin later
 	if t.Kind == Reshard {
 		c.task = nil
@@ -315,10 +343,13 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	}
 	if (t.Kind == Watch || t.Kind == Snapshot) && response != nil {
 		response = c.watcher.Apply(response)
-		response.Entries = slices.DeleteFunc(response.Entries, func(e wire.Entry) bool { return string(e.Key) <= c.log.Options.IgnoresUpTo })
+		response.Entries = slices.DeleteFunc(response.Entries, func(e wire.Entry) bool {
+			return string(e.Key) <= c.log.Options.IgnoresUpTo
+		})
 	}
 	call := &c.log.Calls[c.call]
-	call.Returned, c.log.Attempts[c.call].Response = now.Duration(), response
+	call.Returned = now.Duration()
+	c.log.Attempts[c.call].Response = response
 	if t.search != nil && c.continueSearch(t, response) {
 		if t.Changes != nil {
 			call.Status = oracle.Rejected
@@ -337,9 +368,11 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 		c.seen.Remember(call)
 		c.completeOnStream(t, call)
 	case call.Status == oracle.Unknown:
-		t.maybeApplied, retry = true, t.Changes == nil || t.id != ""
+		t.maybeApplied = true
+		retry = t.Changes == nil || t.id != ""
 	case response.Status == wire.StatusNoMajority && t.search == nil && t.ID == AutoID && t.id != "" && !t.maybeApplied && !t.Quorum && !oracle.NeedsQuorum(t.Changes):
-		if t.id = ""; c.wake < t.deadline { // only the idempotency key needed a quorum, so resend without it
+		t.id = ""
+		if c.wake < t.deadline { // only the idempotency key needed a quorum, so resend without it
 			return
 		}
 	}
@@ -350,7 +383,8 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 		}
 		return
 	}
-	c.wake, t.backoff = now+t.backoff, min(2*t.backoff, maxBackoff)
+	c.wake = now + t.backoff
+	t.backoff = min(2*t.backoff, maxBackoff)
 	if response == nil || c.plan[t.operation].Timeout < LongTimeout { // with the long timeout, it stays with a node that responds
 		t.node = c.nextNode(t)
 	}

@@ -25,17 +25,25 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 		if planned.leaves {
 			change.Action = wire.Leave
 		}
-		r.Op, r.Value = wire.OpChange, wire.AppendWrite(nil, &wire.Write{Changes: []wire.Change{change}})
+		r.Op = wire.OpChange
+		r.Value = wire.AppendWrite(nil, &wire.Write{Changes: []wire.Change{change}})
 	case planned.Kind == Reshard:
-		r.Op, r.Count = wire.OpReshard, planned.Shards
+		r.Op = wire.OpReshard
+		r.Count = planned.Shards
 	case planned.Kind == List, planned.Kind == Watch, planned.Kind == Snapshot:
-		r.Op, r.Query, r.Snapshot = wire.OpList, planned.query(), planned.Kind == Snapshot
+		r.Op = wire.OpList
+		r.Query = planned.query()
+		r.Snapshot = planned.Kind == Snapshot
 	case len(call.Keys) > 1:
-		r.Op, r.Query = wire.OpList, page.Query{Keys: call.Keys, Limit: len(call.Keys), Values: true}
+		r.Op = wire.OpList
+		r.Query = page.Query{Keys: call.Keys, Limit: len(call.Keys), Values: true}
 	case len(call.Keys) == 1:
-		r.Op, r.Key = wire.OpGet, call.Keys[0]
+		r.Op = wire.OpGet
+		r.Key = call.Keys[0]
 	default:
-		write.ID, write.Alone, write.RequireQuorum = call.ID, call.NoQuorum, call.RequireQuorum
+		write.ID = call.ID
+		write.Alone = call.NoQuorum
+		write.RequireQuorum = call.RequireQuorum
 		for i := range call.Changes {
 			write.Changes = append(write.Changes, encodeChange(&call.Changes[i]))
 		}
@@ -43,16 +51,23 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 		hasOptions := c.Lease != 0 || c.KeepTTL || oracle.NeedsUpgrade(call.Changes)
 		switch single := call.ID == "" && !call.RequireQuorum && len(write.Changes) == 1 && !hasOptions; {
 		case single && c.Action == wire.Put:
-			r.Op, r.Key, r.Value, r.TTL, r.If = wire.OpPut, c.Key, c.Value, c.TTL, c.If
+			r.Op = wire.OpPut
+			r.Key = c.Key
+			r.Value = c.Value
+			r.TTL = c.TTL
+			r.If = c.If
 		case single && c.Action == wire.Delete:
-			r.Op, r.Key, r.If = wire.OpDelete, c.Key, c.If
+			r.Op = wire.OpDelete
+			r.Key = c.Key
+			r.If = c.If
 		default:
 			for i, c := range call.Changes {
 				if c.If == oracle.IfValue && c.Action != oracle.Delete { // with if-value instead of if-match
 					write.Changes[i].If = wire.ValueCondition(respell(c.Expected))
 				}
 			}
-			r.Op, r.Value = wire.OpChange, wire.AppendWrite(nil, &write)
+			r.Op = wire.OpChange
+			r.Value = wire.AppendWrite(nil, &write)
 		}
 	}
 	return r
@@ -64,22 +79,27 @@ func encodeChange(c *oracle.Change) wire.Change {
 	case oracle.Verify:
 		change.Action = wire.Check
 	case oracle.Put:
-		change.Action, change.Value = wire.Put, value
+		change.Action = wire.Put
+		change.Value = value
 	case oracle.Delete:
 		change.Action = wire.Delete
 	case oracle.Add:
 		change.Action = wire.Add
-		if change.Amount, _ = strconv.ParseInt(c.Value, 10, 64); c.Max != 0 {
+		change.Amount, _ = strconv.ParseInt(c.Value, 10, 64)
+		if c.Max != 0 {
 			change.Bounds = &wire.Bounds{Min: -wire.MaxCount, Max: c.Max}
 		}
 	case oracle.Insert:
-		change.Action, change.Insert = wire.Amend, [][]byte{value}
+		change.Action = wire.Amend
+		change.Insert = [][]byte{value}
 	case oracle.Remove:
-		change.Action, change.Remove = wire.Amend, [][]byte{respell(c.Value)}
+		change.Action = wire.Amend
+		change.Remove = [][]byte{respell(c.Value)}
 	case oracle.Touch:
 		change.Action = wire.Touch
 	case oracle.Acquire:
-		change.Action, change.Value = wire.Acquire, value
+		change.Action = wire.Acquire
+		change.Value = value
 	}
 	switch c.If {
 	case oracle.Always:
@@ -118,7 +138,8 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 		if r.Status == wire.StatusUnconfirmed { // the response does not say whether the key existed
 			call.Results[0].Existed = call.Changes[0].If != oracle.IfAbsent
 			if c := &call.Changes[0]; c.Action == oracle.Delete && c.If == oracle.Always { // it may have found nothing to delete
-				call.Status, call.Results = oracle.Unknown, nil
+				call.Status = oracle.Unknown
+				call.Results = nil
 			}
 		}
 	default:
@@ -126,7 +147,8 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 		if err != nil {
 			panic(fmt.Errorf("decoding the response to %s: %w", call.Name, err))
 		}
-		call.Replayed, call.Commit = outcome.Repeated, oracle.NotCommitted
+		call.Replayed = outcome.Repeated
+		call.Commit = oracle.NotCommitted
 		if outcome.Committed {
 			call.Commit = oracle.Committed
 		}

@@ -36,7 +36,8 @@ func (r *Request) query() page.Query {
 
 // decodePage fills in the results of a call that has read several keys. It drops the keys of the next page.
 func decodePage(r *shell.Response, request *shell.Request, call *oracle.Call) {
-	call.Torn, call.Barrier = r.Torn, r.Barrier || request.Quorum
+	call.Torn = r.Torn
+	call.Barrier = r.Barrier || request.Quorum
 	var entries []oracle.Result
 	for _, e := range r.Entries {
 		entries = append(entries, oracle.Result{Key: string(e.Key), Value: string(e.Value), Revision: uint64(e.Clock)})

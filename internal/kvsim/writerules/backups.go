@@ -90,7 +90,8 @@ func checkImportIsPresent(r *harness.Run, o *harness.Import) error {
 			continue
 		}
 		if v == nil || v.Clock() < o.Time {
-			return fmt.Errorf("%s was imported by %s with timestamp %s, but %s has %s", o.Key, o, o.Time, r.Names[i], describeVersionAndTime(v))
+			return fmt.Errorf("%s was imported by %s with timestamp %s, but %s has %s",
+				o.Key, o, o.Time, r.Names[i], describeVersionAndTime(v))
 		}
 	}
 	return nil

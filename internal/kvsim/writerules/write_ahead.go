@@ -256,7 +256,8 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 		return err
 	}
 	r := s.Run
-	shown, observed := make(map[string]string), reply.Context.Unpack()
+	shown := make(map[string]string)
+	observed := reply.Context.Unpack()
 	directory := store.Range{Prefix: question.Prefix, Delimiter: question.Delimiter}
 	lastShown := make(map[string]string) // by child
 	for e, ok := told.Next(); ok; e, ok = told.Next() {
@@ -269,7 +270,8 @@ func checkListingWaitsForSync(s *harness.Server, after core.Position, question *
 		if p.Key[0] != harness.RecordVersion || len(p.Value) == 0 { // an empty value drops a tombstone
 			return false
 		}
-		key, w := string(p.Key[1:]), r.Known.LookupWrite(p.DecodeDot())
+		key := string(p.Key[1:])
+		w := r.Known.LookupWrite(p.DecodeDot())
 		if isExpiryRecord(r, p) {
 			return false
 		}

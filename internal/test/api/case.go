@@ -63,7 +63,8 @@ func runCase(t *testing.T, c Client, url string, variables map[string]string, r 
 	case r.Retry && a.Header.Get("Retry-After") == "":
 		err = fmt.Errorf("the Retry-After header is missing")
 	case r.Replayed != (a.Header.Get("Idempotent-Replayed") == "true"):
-		err = fmt.Errorf("the Idempotent-Replayed header is %q, want a replayed response: %t", a.Header.Get("Idempotent-Replayed"), r.Replayed)
+		err = fmt.Errorf("the Idempotent-Replayed header is %q, want a replayed response: %t",
+			a.Header.Get("Idempotent-Replayed"), r.Replayed)
 	}
 	if err != nil {
 		t.Errorf("%s %s%.100s %.100s %s\ngot  %v\n%v", r.Method, url, fill(r.Path), fill(r.Body), r.Header, a, err)

@@ -30,7 +30,15 @@ func listingCases() []Case {
 		{Method: "PUT", Path: key + "%C3%A9", Body: `{"value":{"b":1.0,"a":[ ]}}`, Status: 201, Want: AddedBody, Save: "l"},
 	}
 	for _, name := range []string{"a", "b%2Fc", "b&c", "%FF"} {
-		cases = append(cases, Case{Method: "PUT", Path: key + name, Body: `{"value":null}`, Token: token, Status: 201, Want: AddedBody, Save: "l"})
+		cases = append(cases, Case{
+			Method: "PUT",
+			Path:   key + name,
+			Body:   `{"value":null}`,
+			Token:  token,
+			Status: 201,
+			Want:   AddedBody,
+			Save:   "l",
+		})
 	}
 	cases = append(cases,
 		page("", `"keys":["list-{node}-a","list-{node}-b&c","list-{node}-b/c","list-{node}-é",{"url":"list-{node}-%FF"}]`),
@@ -68,7 +76,14 @@ func listingCases() []Case {
 		watch("a&values=false", `[{"key":"list-{node}-a"}]`),
 	)
 	for _, name := range []string{"a", "b%2Fc", "b&c", "%FF", "%C3%A9"} {
-		cases = append(cases, Case{Method: "DELETE", Path: key + name, Token: token, Status: 200, Want: `{"message":"*","causal-metadata":"*","shard-id":"*","doesExist":true}`, Save: "l"})
+		cases = append(cases, Case{
+			Method: "DELETE",
+			Path:   key + name,
+			Token:  token,
+			Status: 200,
+			Want:   `{"message":"*","causal-metadata":"*","shard-id":"*","doesExist":true}`,
+			Save:   "l",
+		})
 	}
 	return append(cases, page("", `"keys":[]`))
 }

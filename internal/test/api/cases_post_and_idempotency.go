@@ -38,7 +38,14 @@ func deadlineCases() []Case {
 	const deadline = "Sequitur-Deadline: 1000"
 	const release = `{"streams":[{"key":"` + key + `","slot":5,"checksum":"7"}]}`
 	cases := []Case{
-		{Method: "PUT", Path: KeysPath + "late", Body: `{"value":1}`, Header: "Idempotency-Key: " + key, Status: 503, Want: `{"error":"*","message":"Error in PUT","code":"unknown"}`},
+		{
+			Method: "PUT",
+			Path:   KeysPath + "late",
+			Body:   `{"value":1}`,
+			Header: "Idempotency-Key: " + key,
+			Status: 503,
+			Want:   `{"error":"*","message":"Error in PUT","code":"unknown"}`,
+		},
 		{Method: "PUT", Path: KeysPath + "late", Body: `{"value":1}`, Header: deadline, Status: 400, Want: ErrorBody("*", "PUT")},
 		{Method: "POST", Path: path, Body: release, Status: 400, Want: ErrorBody("*", "POST")},
 		{Method: "POST", Path: path, Body: release, Header: deadline, Status: 200, Want: `{"message":"Released successfully"}`},

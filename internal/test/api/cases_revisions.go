@@ -45,7 +45,14 @@ func revisionCases() []Case {
 			Want: `{"message":"Deleted successfully","doesExist":true,"committed":true,` + tokenAndShardFields + `}`},
 		{Method: "PUT", Path: key + "?if-revision={gone.revision}", Body: `{"value":1}`, Status: 412,
 			Want: `{"error":"*","message":"Error in PUT","doesExist":false,"causal-metadata":"*"}`},
-		withCommitted(true, Case{Method: "PUT", Path: key + "?quorum=true", Body: `{"value":1}`, Status: 201, Want: AddedBody, Save: "new"}),
+		withCommitted(true, Case{
+			Method: "PUT",
+			Path:   key + "?quorum=true",
+			Body:   `{"value":1}`,
+			Status: 201,
+			Want:   AddedBody,
+			Save:   "new",
+		}),
 		{Method: "GET", Path: key, Status: 200, Want: FoundBody("*", "1", "*"), Revision: "{new.revision}"},
 		{Method: "PUT", Path: key, Body: `{"value":2}`, Header: "If-None-Match: *", Status: 412,
 			Want: keyStateError("PUT", "not-met", "*", "1"), Revision: "{new.revision}"},
@@ -64,7 +71,13 @@ func revisionCases() []Case {
 		{Method: "DELETE", Path: key + "?if-revision=1", Body: `{"if-revision":"2"}`, Status: 400, Want: ErrorBody("*", "DELETE")},
 	}
 	for _, invalid := range []string{`""`, `"0"`, `"-1"`, `"18446744073709551616"`, `7`, `false`} {
-		cases = append(cases, Case{Method: "DELETE", Path: key, Body: `{"if-revision":` + invalid + `}`, Status: 400, Want: ErrorBody("*", "DELETE")})
+		cases = append(cases, Case{
+			Method: "DELETE",
+			Path:   key,
+			Body:   `{"if-revision":` + invalid + `}`,
+			Status: 400,
+			Want:   ErrorBody("*", "DELETE"),
+		})
 	}
 	return asSession(cases)
 }
@@ -92,7 +105,14 @@ func previousValueCases() []Case {
 		swap(tooLarge, largest),
 		{Method: "DELETE", Path: asking, Status: 409, Want: keyStateError("DELETE", "invalid", "*", tooLarge)},
 		// Release 0.6.0 served this request.
-		{Method: "PUT", Path: key + "?previous=page2&prev_kv=true", Body: `{"value":7,"previous":true}`, Status: 200, Want: updated + `}`, Save: "c"},
+		{
+			Method: "PUT",
+			Path:   key + "?previous=page2&prev_kv=true",
+			Body:   `{"value":7,"previous":true}`,
+			Status: 200,
+			Want:   updated + `}`,
+			Save:   "c",
+		},
 	}, withIdempotentRetry("take", take), []Case{
 		{Method: "DELETE", Path: asking, Status: 404, Want: MissingKeyBody("DELETE", "*")},
 		create,

@@ -76,7 +76,11 @@ var simulatorPolicies = []packagePolicy{
 		allow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest/..."},
 		never: portable,
 	},
-	{packages: "./netsim/internal/bugs/...", allow: []string{"./netsim", "./netsim/lab", "./netsim/internal/bugs/...", porcupine}, never: portable},
+	{
+		packages: "./netsim/internal/bugs/...",
+		allow:    []string{"./netsim", "./netsim/lab", "./netsim/internal/bugs/...", porcupine},
+		never:    portable,
+	},
 	{
 		packages: "./netsim/explore", pure: true,
 		allow: []string{"./netsim"},

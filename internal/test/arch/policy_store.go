@@ -97,7 +97,10 @@ var storePolicies = []packagePolicy{
 		testAllow: []string{"./client/storetest", "./core/hidden", "./core/hlc", "./core/token", "./internal/test/nodeproc"},
 	},
 	{packages: "./client/internal/policy", never: []string{"net", "os"}},
-	{packages: "./client/storetest", allow: []string{"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc", "./internal/test/poll"}},
+	{
+		packages: "./client/storetest",
+		allow:    []string{"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc", "./internal/test/poll"},
+	},
 	{
 		packages: "./cmd/kvnode/...",
 		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/bytesvalue", "./internal/base/diskcheck", "./internal/base/errno", "./internal/base/keylist", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/planapi", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),

@@ -26,7 +26,11 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/base/timestamp"},
 	{packages: "./internal/base/logbuf"},
 	{packages: "./internal/version/...", allow: []string{"./core/release"}},
-	{packages: "./examples/raftkv/server", allow: []string{"./examples/raftkv", "./netsim/serve"}, testAllow: []string{"./examples/raftkv/model", "./internal/test/nodeproc", "./netsim", "./netsim/lab"}},
+	{
+		packages:  "./examples/raftkv/server",
+		allow:     []string{"./examples/raftkv", "./netsim/serve"},
+		testAllow: []string{"./examples/raftkv/model", "./internal/test/nodeproc", "./netsim", "./netsim/lab"},
+	},
 	{packages: "./examples/raftkv/model", allow: []string{"./examples/raftkv", porcupine}},
 	{packages: "./examples/raftkv", allow: []string{"./netsim", raft}, testAllow: []string{"./netsim/lab", "./netsim/netsimtest", "./examples/raftkv/..."}},
 	{packages: "./examples", allow: []string{"./client"}, testAllow: []string{"./client/storetest", "./examples"}},
@@ -34,7 +38,10 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/tools/scorecard", allow: []string{"./internal/tools/planted", "./core/release", "./internal/kvsim/...", "./internal/tools/checkout"}},
 	{packages: "./internal/tools/planted"},
 	{packages: "./internal/tools/mutants/on"}, // instrumented copies of the core import it
-	{packages: "./internal/tools/mutants/...", allow: []string{"./internal/tools/planted", "./internal/tools/mutants/...", "./internal/base/words", "./internal/kvsim/...", "./internal/tools/gosource", "./netsim/lab"}},
+	{
+		packages: "./internal/tools/mutants/...",
+		allow:    []string{"./internal/tools/planted", "./internal/tools/mutants/...", "./internal/base/words", "./internal/kvsim/...", "./internal/tools/gosource", "./netsim/lab"},
+	},
 	{packages: "./internal/tools/tutorial", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
 	{
 		// The benchmarks run the store as a binary instead of importing it. They import checker to verify the
@@ -69,7 +76,10 @@ var supportPolicies = []packagePolicy{
 		packages:  "./internal/test/clients",
 		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie", "./internal/base/inlinehttp"},
 	},
-	{packages: "./internal/test/docker", testAllow: []string{"./client", "./internal/test/nodeproc", "./internal/test/api", "./internal/test/transcript"}},
+	{
+		packages:  "./internal/test/docker",
+		testAllow: []string{"./client", "./internal/test/nodeproc", "./internal/test/api", "./internal/test/transcript"},
+	},
 	{
 		packages:  "./internal/test/browser",
 		testAllow: []string{"./netsim", "./netsim/lab", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./internal/test/nodeproc", "./client/..."},

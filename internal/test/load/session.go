@@ -65,7 +65,8 @@ func (s *Session) request(method, key, body string, statuses ...int) (api.Respon
 			s.token = response.Token()
 			return response, nil
 		case !s.RetryUnknowns || !isOutcomeUnknown(response) || time.Since(begin) > poll.Timeout:
-			return response, fmt.Errorf("%s %q returned %v after %v, want a status in %v", method, key, response, time.Since(begin), statuses)
+			return response, fmt.Errorf("%s %q returned %v after %v, want a status in %v",
+				method, key, response, time.Since(begin), statuses)
 		}
 	}
 }

@@ -55,7 +55,8 @@ func (w *Tracker) writeNextValue(c api.Client, url string, key int) (acknowledge
 		e.unknown[e.sent] = true
 		return false
 	}
-	e.known, w.token = e.sent, a.Token()
+	e.known = e.sent
+	w.token = a.Token()
 	return true
 }
 
@@ -69,10 +70,12 @@ func (w *Tracker) checkRead(resp api.Response, key int) error {
 	case resp.Status == 404 && e.known == 0:
 		return nil
 	case resp.Status != 200 || err != nil || value != e.known && !e.unknown[value]:
-		return fmt.Errorf("GET %s returned the unexpected response %v; last value acknowledged or read: %d, last value sent: %d, unacknowledged values: %v", w.keyPath(key), resp, e.known, e.sent, e.unknown)
+		return fmt.Errorf("GET %s returned the unexpected response %v; last value acknowledged or read: %d, last value sent: %d, unacknowledged values: %v",
+			w.keyPath(key), resp, e.known, e.sent, e.unknown)
 	}
 	delete(e.unknown, value)
-	e.known, w.token = value, resp.Token()
+	e.known = value
+	w.token = resp.Token()
 	return nil
 }
 

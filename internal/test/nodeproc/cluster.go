@@ -65,9 +65,11 @@ func (c *Cluster) Start(ctx context.Context, i int, o Options) error {
 }
 
 func (c *Cluster) variables(i int) []string {
-	advertised, listen := c.Addresses, ""
+	advertised := c.Addresses
+	listen := ""
 	if c.Advertised != nil {
-		advertised, listen = c.Advertised, c.Addresses[i]
+		advertised = c.Advertised
+		listen = c.Addresses[i]
 	}
 	view := c.View
 	if view == nil {

@@ -32,7 +32,8 @@ func Reserve(n int) (addresses []string, release func(), err error) {
 		socket, bindErr := bind(port)
 		if bindErr != nil || port == firstPort {
 			release()
-			sockets, addresses = nil, nil
+			sockets = nil
+			addresses = nil
 		}
 		if bindErr != nil {
 			err = bindErr

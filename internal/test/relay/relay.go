@@ -46,7 +46,8 @@ func New(ctx context.Context) *Network {
 func (n *Network) Connect(shape Shape) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.shape = shape; n.connected == nil || n.connected.Err() != nil {
+	n.shape = shape
+	if n.connected == nil || n.connected.Err() != nil {
 		n.connected, n.cut = context.WithCancel(n.ctx)
 	}
 }
@@ -188,9 +189,11 @@ func (n *Network) relay(client net.Conn, address string) {
 	hangUp := func() { client.Close(); server.Close() }
 	defer hangUp()
 	defer context.AfterFunc(alive, hangUp)()
-	toClient, toServer := client, server
+	toClient := client
+	toServer := server
 	if from != to {
-		toClient, toServer = blockableConn{client, n, from, to}, blockableConn{server, n, from, to}
+		toClient = blockableConn{client, n, from, to}
+		toServer = blockableConn{server, n, from, to}
 	}
 	go func() {
 		defer hangUp()
@@ -237,7 +240,8 @@ func (n *Network) reserve(from, to, size int) (sent, arrival time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	link := [2]int{from, to}
-	if sent = time.Now(); n.busyUntil[link].After(sent) {
+	sent = time.Now()
+	if n.busyUntil[link].After(sent) {
 		sent = n.busyUntil[link]
 	}
 	if n.shape.Rate > 0 {

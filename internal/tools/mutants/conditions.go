@@ -18,7 +18,8 @@ func (m *mutator) negateCondition(n ast.Expr) {
 // operand is still evaluated.
 func (m *mutator) dropOperands(n *ast.BinaryExpr) {
 	for _, pair := range [][2]ast.Expr{{n.X, n.Y}, {n.Y, n.X}} {
-		operand, other := pair[0], pair[1]
+		operand := pair[0]
+		other := pair[1]
 		if b, ok := operand.(*ast.BinaryExpr); ok && b.Op == n.Op {
 			continue // its own operands are dropped instead
 		}
@@ -32,11 +33,14 @@ func (m *mutator) shiftBound(n *ast.BinaryExpr) {
 	if !m.canDuplicate(n.X) || !m.canDuplicate(n.Y) {
 		return
 	}
-	x, y := m.sourceText(n.X), m.sourceText(n.Y)
-	description, operator := "or equal: ", n.Op.String()+"="
+	x := m.sourceText(n.X)
+	y := m.sourceText(n.Y)
+	description := "or equal: "
+	operator := n.Op.String() + "="
 	isStrict := n.Op == token.LSS || n.Op == token.GTR
 	if !isStrict {
-		description, operator = "not equal: ", n.Op.String()[:1]
+		description = "not equal: "
+		operator = n.Op.String()[:1]
 	}
 	id := m.registerCondition(n, description, n, x+" "+operator+" "+y)
 	areEqual := "(" + x + ") == (" + y + ")"

@@ -142,7 +142,8 @@ func runTests(ctx context.Context, root, program string, suite testSuite, patter
 	if suite.usesRapid {
 		command.Args = append(command.Args, "-rapid.nofailfile")
 	}
-	command.Dir, command.Env = filepath.Join(root, suite.dir), append(os.Environ(), fmt.Sprintf("%s=%d", on.Variable, m.number))
+	command.Dir = filepath.Join(root, suite.dir)
+	command.Env = append(os.Environ(), fmt.Sprintf("%s=%d", on.Variable, m.number))
 	return command.CombinedOutput()
 }
 

@@ -188,7 +188,8 @@ func (m *mutator) mutateCall(n *ast.CallExpr) {
 		return
 	}
 	for i := range len(n.Args) - 1 {
-		a, b := n.Args[i], n.Args[i+1]
+		a := n.Args[i]
+		b := n.Args[i+1]
 		if !m.isVariable(a) || !m.isVariable(b) || !types.Identical(m.info.TypeOf(a), m.info.TypeOf(b)) || m.sourceText(a) == m.sourceText(b) {
 			continue
 		}
@@ -223,7 +224,8 @@ func (m *mutator) registerMutant(n ast.Node, description string) int {
 		text = string(runes[:maxExprLen]) + "…"
 	}
 	name := fmt.Sprintf("%s %s: %s%s", m.path, m.function, description, text)
-	if m.seen[name]++; m.seen[name] > 1 {
+	m.seen[name]++
+	if m.seen[name] > 1 {
 		name += fmt.Sprintf(" (%d)", m.seen[name])
 	}
 	number := m.first + len(m.found)

@@ -50,7 +50,8 @@ func run() (status int, err error) {
 		}
 	}
 	programs := stack.Build(context.Background(), flags...)
-	programs.Node, programs.App = orExit(programs.Node), orExit(programs.App)
+	programs.Node = orExit(programs.Node)
+	programs.App = orExit(programs.App)
 	for number, build := range programs.Earlier {
 		programs.Earlier[number] = orExit(build)
 	}

@@ -126,7 +126,8 @@ func (t *translator) header(h hurl.Pair, body string) string {
 		t.warn(h.Pos, `# and \ are part of this header, as in the drafts of release 0.5.0; Hurl would read a comment or an escape`)
 		h.Value = h.Raw
 	}
-	name, value := t.headerText(h.Pos, h.Key), t.headerText(h.Pos, h.Value)
+	name := t.headerText(h.Pos, h.Key)
+	value := t.headerText(h.Pos, h.Value)
 	switch isFixed := !dollarName.MatchString(body + " " + value); {
 	case !headerName.MatchString(mark.Plain(name)):
 		t.fail(h.Pos, "the header name %q is not supported", mark.Plain(name))

@@ -190,7 +190,8 @@ func (s *scope) expand(t hurl.Template, escaping string) string {
 	for _, part := range t {
 		switch part.Kind {
 		case hurl.Variable:
-			b, inner := s.use(part), escaping
+			b := s.use(part)
+			inner := escaping
 			if part.InString && !(s.oldDraft && strings.Contains(part.Text, "_ENCODED_")) {
 				inner = mark.InJSON
 			}

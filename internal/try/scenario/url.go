@@ -28,7 +28,9 @@ func (t *translator) url(source hurl.Template) (path, credentials string) {
 	}
 	origin, undefined, rest := t.splitOrigin(source)
 	m := urlStart.FindStringSubmatch(origin)
-	scheme, user, server := strings.ToLower(m[1]), m[2], m[3]
+	scheme := strings.ToLower(m[1])
+	user := m[2]
+	server := m[3]
 	switch {
 	case scheme != "" && scheme != "http" && scheme != "https" && !strings.Contains(scheme, "{{"):
 		t.fail(at, "the scheme %s is not supported", scheme)
@@ -40,7 +42,8 @@ func (t *translator) url(source hurl.Template) (path, credentials string) {
 	case scheme == "" && !undefinedServer.MatchString(server), len(rest) == 0 && server != "{{host}}":
 		t.scope.use(undefined[len(undefined)-1]) // it may hold a part of the path
 	}
-	if t.server = cmp.Or(t.server, server); server != "" && server != t.server {
+	t.server = cmp.Or(t.server, server)
+	if server != "" && server != t.server {
 		t.warn(at, "this URL names another server than an earlier one; try sends all requests to the service")
 	}
 	path, _, _ = strings.Cut(t.scope.expand(rest, ""), "#")
@@ -70,9 +73,11 @@ func (t *translator) splitOrigin(source hurl.Template) (origin string, undefined
 				t.fail(part.Pos, "{{%s}} is not supported before the first slash of a URL's path, because its value varies", part.Text)
 			}
 			if !found {
-				undefined, b.text = append(undefined, part), "{{"+part.Text+"}}"
+				undefined = append(undefined, part)
+				b.text = "{{" + part.Text + "}}"
 			}
-			part.Kind, part.Text = hurl.Escape, b.text
+			part.Kind = hurl.Escape
+			part.Text = b.text
 		}
 		origin += part.Text
 		if n := len(urlStart.FindString(origin)); n < len(origin) {

@@ -116,14 +116,17 @@ func (c *commandState) finishHunt(all []*huntResult, duration time.Duration, int
 	whole := lab.SweepResult{Interrupted: interrupted}
 	var reviews strings.Builder
 	for _, x := range all {
-		review, own := lab.ReviewOf(x.system, x.Seeds, x.Tally), lab.ReviewOf(x.system, x.unbiasedSeeds, x.unbiasedTally)
+		review := lab.ReviewOf(x.system, x.Seeds, x.Tally)
+		own := lab.ReviewOf(x.system, x.unbiasedSeeds, x.unbiasedTally)
 		for i := range review {
 			if review[i].Unsteered {
 				review[i] = own[i]
 			}
 		}
 		x.Complaints = reviewProblems(review)
-		whole.Seeds, whole.Failed, whole.Undecided = whole.Seeds+x.Seeds, whole.Failed+x.Failed, whole.Undecided+x.Undecided
+		whole.Seeds = whole.Seeds + x.Seeds
+		whole.Failed = whole.Failed + x.Failed
+		whole.Undecided = whole.Undecided + x.Undecided
 		whole.Review = append(whole.Review, review...)
 		_, isSwarm := x.system.(lab.Swarm)
 		if isSwarm && c.verbose || len(x.Complaints) > 0 || len(c.sections) > 0 {

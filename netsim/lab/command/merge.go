@@ -220,7 +220,8 @@ func (c *commandState) reportMergedSweeps(s *sweepJSON, parts int) error {
 	if c.json {
 		return exitWithVerdict(verdict, writeJSON(c.stdout, s))
 	}
-	text := fmt.Sprintf("%s of %s, seeds %d..%d, in %s: ", words.Counted(s.Seeds, "seed"), s.Scenario, s.First, s.Last, words.Counted(parts, "part"))
+	text := fmt.Sprintf("%s of %s, seeds %d..%d, in %s: ",
+		words.Counted(s.Seeds, "seed"), s.Scenario, s.First, s.Last, words.Counted(parts, "part"))
 	switch verdict {
 	case lab.Holds:
 		text += inGreen("no violation")
@@ -255,7 +256,8 @@ func (c *commandState) reportMergedSweeps(s *sweepJSON, parts int) error {
 	}
 	isReviewed := s.Tallied > 0 || review.Len() > 0
 	if isReviewed && s.Tallied < s.Seeds {
-		fmt.Fprintf(&review, "  not counted  %s from an earlier release, which did not record these statistics\n", words.Counted(s.Seeds-s.Tallied, "seed"))
+		fmt.Fprintf(&review, "  not counted  %s from an earlier release, which did not record these statistics\n",
+			words.Counted(s.Seeds-s.Tallied, "seed"))
 	}
 	_, err := io.WriteString(c.stdout, text+review.String())
 	return exitWithVerdict(verdict, err)

@@ -144,7 +144,8 @@ const exitCodesHelp = `Exit codes:
 
 func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	c := &commandState{Program: p, stdout: stdout, stderr: stderr}
-	run, sweep := newRunCommand(c), newSweepCommand(c)
+	run := newRunCommand(c)
+	sweep := newSweepCommand(c)
 	root := &cobra.Command{
 		Use:           p.Name,
 		Short:         p.Short,
@@ -181,7 +182,8 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 		root.Flags().AddFlag(sweep.Flags().Lookup(parameter.Name))
 	}
 	seed := *run.Flags().Lookup("seed") // a copy, because it is optional here
-	seed.Annotations, seed.Usage = nil, "run only the seed `N`, like the command run"
+	seed.Annotations = nil
+	seed.Usage = "run only the seed `N`, like the command run"
 	root.Flags().AddFlag(&seed)
 	root.Flags().AddFlag(run.Flags().Lookup("trace"))
 	root.CompletionOptions.DisableDefaultCmd = true

@@ -94,7 +94,8 @@ combine the outputs with merge.`,
 // them in the other one.
 func (c *commandState) explainDefaultScenario(first, last uint64) string {
 	const format = "%s runs the scenario %s; for %s, which %s runs, use: %s sweep --scenario %[3]s --seeds %[6]d..%[7]d\n"
-	single, several := c.Systems[0].Name(), c.SweepScenario
+	single := c.Systems[0].Name()
+	several := c.SweepScenario
 	if first == last {
 		return fmt.Sprintf(format, "a single seed", single, several, "a range", c.Name, first, last)
 	}

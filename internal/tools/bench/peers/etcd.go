@@ -21,10 +21,15 @@ const etcdQuota = 8 << 30
 func serveEtcd(m suite.EtcdMember) error {
 	urls := func(address string) []url.URL { return []url.URL{{Scheme: "http", Host: address}} }
 	config := embed.NewConfig()
-	config.Name, config.Dir, config.InitialCluster = m.Name, m.Dir, m.InitialCluster
-	config.ListenClientUrls, config.AdvertiseClientUrls = urls(m.ClientAddress), urls(m.ClientAddress)
-	config.ListenPeerUrls, config.AdvertisePeerUrls = urls(m.PeerAddress), urls(m.AdvertisedPeerAddress)
-	config.QuotaBackendBytes, config.LogLevel = etcdQuota, "panic"
+	config.Name = m.Name
+	config.Dir = m.Dir
+	config.InitialCluster = m.InitialCluster
+	config.ListenClientUrls = urls(m.ClientAddress)
+	config.AdvertiseClientUrls = urls(m.ClientAddress)
+	config.ListenPeerUrls = urls(m.PeerAddress)
+	config.AdvertisePeerUrls = urls(m.AdvertisedPeerAddress)
+	config.QuotaBackendBytes = etcdQuota
+	config.LogLevel = "panic"
 	if m.SavesMemory {
 		config.SnapshotCount = 1000
 		config.SnapshotCatchUpEntries = 500

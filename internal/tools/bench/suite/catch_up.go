@@ -52,7 +52,8 @@ func measureReturn(sys *systemUnderTest) ([]float64, error) {
 	case <-time.After(time.Duration(sys.scale * float64(outage))):
 	case <-sys.ctx.Done():
 	}
-	missed, returned := int(written.Load()), load.elapsed()
+	missed := int(written.Load())
+	returned := load.elapsed()
 	if err = s.start(far); err == nil {
 		err = waitUntilNil(sys.ctx, func() error {
 			st, err := s.readyStatus(far)
@@ -62,7 +63,8 @@ func measureReturn(sys *systemUnderTest) ([]float64, error) {
 			return err
 		})
 	}
-	total, caughtUp := int(written.Load()), load.elapsed()
+	total := int(written.Load())
+	caughtUp := load.elapsed()
 	samples := load.stopAndCollectSamples()
 	took := (caughtUp - returned).Seconds()
 	switch due := rate * (caughtUp - allowedLag).Seconds(); {

@@ -54,7 +54,8 @@ func measureThroughputAgainstTrivialServer(o options, s *cluster) ([]workloadRes
 	for round := -1; round < o.rounds; round++ { // round -1 is the warm-up
 		for i := range results {
 			r := &results[i]
-			before, ceilingBefore := s.cpuTime(), cpuTimeOf(s.ceiling.PID())
+			before := s.cpuTime()
+			ceilingBefore := cpuTimeOf(s.ceiling.PID())
 			top, err := ceiling.measureRate(constant, o.roundTime)
 			if err != nil {
 				return nil, fmt.Errorf("cannot measure the trivial reference server: %w", err)
@@ -71,11 +72,16 @@ func measureThroughputAgainstTrivialServer(o options, s *cluster) ([]workloadRes
 					return nil, err
 				}
 			}
-			after, ceilingAfter := s.cpuTime(), cpuTimeOf(s.ceiling.PID())
+			after := s.cpuTime()
+			ceilingAfter := cpuTimeOf(s.ceiling.PID())
 			if round >= 0 {
-				r.count, r.cpu = r.count+rate, r.cpu+after-before
-				r.ceilingCount, r.ceilingCPU = r.ceilingCount+top, r.ceilingCPU+ceilingAfter-ceilingBefore
-				r.rates, r.ceilings, r.settled = append(r.rates, rate), append(r.ceilings, top), append(r.settled, settled)
+				r.count = r.count + rate
+				r.cpu = r.cpu + after - before
+				r.ceilingCount = r.ceilingCount + top
+				r.ceilingCPU = r.ceilingCPU + ceilingAfter - ceilingBefore
+				r.rates = append(r.rates, rate)
+				r.ceilings = append(r.ceilings, top)
+				r.settled = append(r.settled, settled)
 			}
 		}
 	}

@@ -93,14 +93,18 @@ func (c compareAndSwapBench) newRoundFunc(counters []counterClient, settle func(
 		return load.Concurrently(c.clients, func(i int) error {
 			n, err := counters[i].read(true)
 			if key := i % c.keys; err == nil && (n < least[key] || n > most[key]) {
-				err = fmt.Errorf("a counter is %d, which does not match %d acknowledged increments and %d with an unknown outcome", n, least[key], most[key]-least[key])
+				err = fmt.Errorf("a counter is %d, which does not match %d acknowledged increments and %d with an unknown outcome",
+					n, least[key], most[key]-least[key])
 			}
 			return err
 		})
 	}
 	return func(length time.Duration) (roundResult, error) {
-		rejected, unknown, stale := make([]int, c.clients), make([]int, c.clients), make([]bool, c.clients)
-		timely, end := load.Counts{Successes: make([]int, c.clients), Took: length}, time.Now().Add(length)
+		rejected := make([]int, c.clients)
+		unknown := make([]int, c.clients)
+		stale := make([]bool, c.clients)
+		timely := load.Counts{Successes: make([]int, c.clients), Took: length}
+		end := time.Now().Add(length)
 		t, err := load.ForDuration(c.clients, length, func(i, _ int) (success bool, err error) {
 			if stale[i] {
 				_, err = counters[i].read(false)

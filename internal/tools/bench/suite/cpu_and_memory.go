@@ -63,7 +63,8 @@ func (m memoryUsage) String() string {
 func (s *cluster) memoryUsage() (m memoryUsage) {
 	for i, p := range s.Nodes {
 		now, peak := nodeproc.ResidentMemory(p.PID())
-		m.most, m.peak = max(m.most, now), max(m.peak, peak)
+		m.most = max(m.most, now)
+		m.peak = max(m.peak, peak)
 		if i == 0 || now < m.least {
 			m.least = now
 		}

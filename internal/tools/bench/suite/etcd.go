@@ -70,7 +70,13 @@ func (sys *systemUnderTest) newEtcdMembers() (all []EtcdMember, err error) {
 	addresses, err := sys.reserveAddresses(2 * replicas)
 	for pair := range slices.Chunk(addresses, 2) {
 		name := fmt.Sprint("etcd-", len(all))
-		all = append(all, EtcdMember{Name: name, Dir: filepath.Join(sys.scratch, name), ClientAddress: pair[0], PeerAddress: pair[1], AdvertisedPeerAddress: pair[1]})
+		all = append(all, EtcdMember{
+			Name:                  name,
+			Dir:                   filepath.Join(sys.scratch, name),
+			ClientAddress:         pair[0],
+			PeerAddress:           pair[1],
+			AdvertisedPeerAddress: pair[1],
+		})
 	}
 	return all, err
 }

@@ -22,7 +22,8 @@ func measureJoinAndRecovery(s *cluster, keys int, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	i, address := len(s.Addresses), addresses[0]
+	i := len(s.Addresses)
+	address := addresses[0]
 	s.Addresses = append(s.Addresses, address)
 	if err := s.startNode(i); err != nil {
 		return err

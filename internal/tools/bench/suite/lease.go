@@ -121,7 +121,8 @@ func measureLock(o options, start func(*systemUnderTest) ([]lockFunc, int, error
 	if err != nil {
 		return nil, err
 	}
-	r, end := new(lockResult), time.Now().Add(o.period)
+	r := new(lockResult)
+	end := time.Now().Add(o.period)
 	err = load.Concurrently(leaseWorkers+1, func(worker int) (err error) {
 		if worker == leaseWorkers {
 			time.Sleep(o.period / 2)

@@ -113,7 +113,8 @@ func reportReadLatencyDuringListing(w io.Writer, samples []latencySample, spans 
 // listAllKeys lists all keys through the first node, and checks that each appears once. It calls afterPage after each
 // page.
 func (s *cluster) listAllKeys(wantKeys int, afterPage func(last bool)) error {
-	last, found := "", 0
+	last := ""
+	found := 0
 	for next := listingPath; next != ""; afterPage(next == "") {
 		var page struct {
 			Keys []string `json:"keys"`

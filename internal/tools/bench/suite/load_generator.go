@@ -180,7 +180,8 @@ func (l *loadGenerator) countResponses(requests [][]byte, duration time.Duration
 	return load.ForDuration(len(l.clients), duration, func(i, n int) (bool, error) {
 		// Each connection starts at a different offset in requests, so that two connections rarely use the same key at
 		// the same time.
-		c, next := l.clients[i], i*len(requests)/len(l.clients)+n
+		c := l.clients[i]
+		next := i*len(requests)/len(l.clients) + n
 		err := c.roundTrip(requests[next%len(requests)])
 		if err == nil && !bytes.Contains(c.body, l.want) {
 			err = fmt.Errorf("the response %q does not contain %s", c.body, l.want)

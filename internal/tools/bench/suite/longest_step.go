@@ -51,7 +51,8 @@ func (w *stepWatch) follow(ctx context.Context, s *relayedCluster, i int) error 
 			_, _ = fmt.Sscan(lines.Text(), &millis) // longestStepDuring fails if no line has a number
 			w.mu.Lock()
 			if millis > w.millis {
-				w.millis, w.line = millis, fmt.Sprintf("%s, at node %d", lines.Text(), i+1)
+				w.millis = millis
+				w.line = fmt.Sprintf("%s, at node %d", lines.Text(), i+1)
 			}
 			w.mu.Unlock()
 		}

@@ -44,7 +44,8 @@ func (p *clusterComparison) compareWithWatchers(o options, w io.Writer) error {
 		}
 	}
 	changes := time.NewTicker(watchedWriteInterval)
-	over, told := make(chan struct{}), make(chan error, 1)
+	over := make(chan struct{})
+	told := make(chan error, 1)
 	go func() { told <- writeWatchedKeys(p.clusters, watchers.clients, changes.C, over) }()
 	missed, err := p.compareWorkloads(o, w)
 	changes.Stop()

@@ -65,7 +65,8 @@ func (sys *systemUnderTest) startNATS() (client RecordClient, err error) {
 	if err != nil {
 		return nil, err
 	}
-	clients, routes := addresses[:replicas], addresses[replicas:]
+	clients := addresses[:replicas]
+	routes := addresses[replicas:]
 	for i := range replicas {
 		name := fmt.Sprint("nats-", i)
 		if err := sys.startPeerServer(natsCommand, NATSServer{name, filepath.Join(sys.scratch, name), clients[i], routes[i], routes}); err != nil {
@@ -100,7 +101,9 @@ func runWithPeers(ctx context.Context, args []string) error {
 		return err
 	}
 	c := newInterruptibleCommand(ctx, program, args...)
-	c.Stdout, c.Stderr, c.WaitDelay = os.Stdout, os.Stderr, 2*interruptTimeout
+	c.Stdout = os.Stdout
+	c.Stderr = os.Stderr
+	c.WaitDelay = 2 * interruptTimeout
 	if err = c.Run(); c.ProcessState != nil && c.ProcessState.ExitCode() == 1 {
 		return errReported
 	}

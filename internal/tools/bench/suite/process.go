@@ -19,7 +19,8 @@ import (
 // ctx is done.
 func startServerProcess(ctx context.Context, launch nodeproc.Launcher, dir, program string, args ...string) (*nodeproc.Process, error) {
 	c := exec.CommandContext(ctx, program, args...)
-	c.Dir, c.Stderr = dir, os.Stderr
+	c.Dir = dir
+	c.Stderr = os.Stderr
 	return nodeproc.Start(c, launch)
 }
 

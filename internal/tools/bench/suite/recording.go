@@ -22,7 +22,11 @@ const (
 func benchRecordingOverhead(o options, w io.Writer) error {
 	recorded := o
 	recorded.record = filepath.Join(o.scratch, "recordings")
-	p := clusterComparison{description: "records its inputs", names: [2]string{"unrecorded", "recorded"}, targets: [2]float64{minRecordingThroughput, minRecordingThroughput}}
+	p := clusterComparison{
+		description: "records its inputs",
+		names:       [2]string{"unrecorded", "recorded"},
+		targets:     [2]float64{minRecordingThroughput, minRecordingThroughput},
+	}
 	return p.withClusters(o, recorded, func() error {
 		missed, err := p.compareWorkloads(o, w)
 		if err = cmp.Or(err, p.clusters[1].Nodes[0].Stop(syscall.SIGTERM)); err != nil {

@@ -66,7 +66,8 @@ func (s *relayedCluster) addNodes(sites ...int) error {
 		if err != nil {
 			return err
 		}
-		s.Addresses, s.profiles = append(s.Addresses, addresses[2*i]), append(s.profiles, addresses[2*i+1])
+		s.Addresses = append(s.Addresses, addresses[2*i])
+		s.profiles = append(s.profiles, addresses[2*i+1])
 		s.Advertised = append(s.Advertised, advertised)
 	}
 	return nil

@@ -89,7 +89,8 @@ func measureReshard(o options, s *cluster, keys *keyspace, clients []*rawClient,
 // now: when the response arrived, and when the cluster had finished the remaining background work.
 func (s *cluster) reshard(now func() time.Duration) (responded, settled time.Duration, err error) {
 	err = s.requestJSON(nil, http.MethodPut, s.Addresses[0], shardPath+"reshard", fmt.Sprintf(`{"shard-count":%d}`, reshardTo))
-	if responded = now(); err != nil {
+	responded = now()
+	if err != nil {
 		return responded, 0, err
 	}
 	_, err = pollUntil(reshardTimeout, "the reshard has not finished", func() (bool, error) {

@@ -56,7 +56,8 @@ func (s *cluster) measureRestart() (took time.Duration, err error) {
 // measureBackupAndRestore times a backup of the node, its restoration to a new data directory, and the start of a new
 // cluster from that directory.
 func (s *cluster) measureBackupAndRestore(o options, w io.Writer) error {
-	file, dir := filepath.Join(s.Data, "backup"), filepath.Join(s.Data, "restored")
+	file := filepath.Join(s.Data, "backup")
+	dir := filepath.Join(s.Data, "restored")
 	begin := time.Now()
 	if err := runProgram(s.ctx, s.Program, "backup", s.Addresses[0], file); err != nil {
 		return err

@@ -211,7 +211,8 @@ func (o *soakOperator) startWithoutVolume(i int) error {
 
 // replace removes node i from the cluster's membership, and starts a node with an empty disk in its place.
 func (o *soakOperator) replace(i int) error {
-	c, other := o.cluster, (i+1)%soakNodes
+	c := o.cluster
+	other := (i + 1) % soakNodes
 	if err := o.changeMembership(other, http.MethodDelete, "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, c.Advertised[i])); err != nil {
 		return err
 	}

@@ -43,7 +43,10 @@ func (s *soakRecord) sampleProcessMetrics(c *soakCluster) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := &s.measured[len(s.measured)-1]
-	m.at, m.memory, m.descriptors, m.disk = time.Since(s.begin), memory, descriptors, disk
+	m.at = time.Since(s.begin)
+	m.memory = memory
+	m.descriptors = descriptors
+	m.disk = disk
 	slices.Sort(m.reads)
 	slices.Sort(m.writes)
 	s.measured = append(s.measured, intervalMetrics{})

@@ -12,7 +12,8 @@ import (
 // upgrade upgrades a cluster that runs the program earlier, as docs/store/operations.md describes. A canary goes first,
 // and is rolled back once. period is the duration of the whole test.
 func (o *soakOperator) upgrade(earlier string, period time.Duration) error {
-	c, pause := o.cluster, min(period/30, 2*time.Minute)
+	c := o.cluster
+	pause := min(period/30, 2*time.Minute)
 	load.Sleep(c.ctx, pause)
 	err := o.step("backup", "backup of the cluster before the upgrade", func() error {
 		if err := runProgram(c.ctx, earlier, "backup", "--cluster", c.Addresses[0], filepath.Join(c.Data, "backup")); err != nil {
@@ -53,7 +54,8 @@ func (o *soakOperator) upgrade(earlier string, period time.Duration) error {
 	return o.step("rolling upgrade", "the cluster raises its minimum release", func() error {
 		return c.waitForAll(func(st soakStatus) error {
 			if st.MinRelease != st.Release {
-				return fmt.Errorf("it runs %s, but the minimum release is %s; the upgrade waits for %v", st.Release, st.MinRelease, st.WaitsFor)
+				return fmt.Errorf("it runs %s, but the minimum release is %s; the upgrade waits for %v",
+					st.Release, st.MinRelease, st.WaitsFor)
 			}
 			return nil
 		})

@@ -134,14 +134,16 @@ func (sys *systemUnderTest) startProcess(program string, args ...string) error {
 
 func (sys *systemUnderTest) startCluster(nodes, shards int, durable bool) (*cluster, error) {
 	o := sys.options
-	if o.data = ""; durable {
+	o.data = ""
+	if durable {
 		o.data = sys.scratch
 	}
 	s, err := startCluster(o, nodes, shards)
 	if err != nil {
 		return nil, err
 	}
-	sys.cluster, sys.processes = s, s.Nodes
+	sys.cluster = s
+	sys.processes = s.Nodes
 	sys.onCleanup(s.stop)
 	return s, nil
 }
@@ -179,7 +181,8 @@ func printTable(o options, w io.Writer) error {
 	}
 	fmt.Fprintf(t.progress, "building %s\n", o.base)
 	return checkout.WithTree(o.ctx, o.base, func(tree string) error {
-		t.trees[colBase], t.kvnodes[colBase] = tree, filepath.Join(o.scratch, "earlier-kvnode")
+		t.trees[colBase] = tree
+		t.kvnodes[colBase] = filepath.Join(o.scratch, "earlier-kvnode")
 		if err := buildProgram(o.ctx, tree, "./cmd/kvnode", t.kvnodes[colBase]); err != nil {
 			return err
 		}
@@ -241,23 +244,29 @@ func (t *comparisonTable) measureRow(r benchmarkRow) benchmarkRowResults {
 		if col == colBase && t.base == "" || col >= colEtcd && !t.rivals || col == colEtcd && t.peers == nil {
 			continue
 		}
-		e, c := &systemUnderTest{options: t.options, column: col, tree: t.trees[col]}, new(tableCell)
+		e := &systemUnderTest{options: t.options, column: col, tree: t.trees[col]}
+		c := new(tableCell)
 		defer e.cleanup()
-		if e.kvnode = t.kvnodes[col]; col != colTree {
+		e.kvnode = t.kvnodes[col]
+		if col != colTree {
 			e.profile = ""
 		}
-		entrants[col], m.cells[col] = e, c
-		if c.missing = !isInstalled(col); !c.missing {
+		entrants[col] = e
+		m.cells[col] = c
+		c.missing = !isInstalled(col)
+		if !c.missing {
 			turns[col], c.err = e.startAndWarmUp(r)
 		}
 		if c.err != nil {
 			fmt.Fprintf(t.progress, "%-12s %-12s %v\n", r.name, t.columnTitle(col), c.err)
 		}
 	}
-	rounds, length := t.rounds, t.roundTime
+	rounds := t.rounds
+	length := t.roundTime
 	switch r.schedule {
 	case longRounds:
-		rounds, length = (rounds+1)/2, longRoundFactor*length
+		rounds = (rounds + 1) / 2
+		length = longRoundFactor * length
 	case singleRound:
 		rounds = 1
 	default:

@@ -151,7 +151,8 @@ func (t *comparisonTable) printFootnotes(w io.Writer, all []benchmarkRowResults,
 			single = append(single, "`"+m.name+"`")
 		}
 		if figures := m.valuesPerRound(0, colCeiling); figures != nil {
-			fmt.Fprintf(w, "Beside `%s`, a net/http handler that returns a constant served %s requests per second.\n", m.name, formatMedian(figures))
+			fmt.Fprintf(w, "Beside `%s`, a net/http handler that returns a constant served %s requests per second.\n",
+				m.name, formatMedian(figures))
 		}
 	}
 	if single != nil {

@@ -64,8 +64,10 @@ func measureTombstoneCollection(o options, s *cluster, clients []*rawClient, w i
 	if err = errors.Join(err, heapErr); err != nil {
 		return err
 	}
-	fmt.Fprintf(w, "%d nodes on %d CPUs hold %d keys; the same number of additional keys was written and then deleted\n", deletionsNodes, runtime.NumCPU(), o.keys)
-	fmt.Fprintf(w, "tombstone collection took %.1f s after the last deletion (%d tombstones left; target %v)\n", took.Seconds(), left, maxTombstoneCollectionTime)
+	fmt.Fprintf(w, "%d nodes on %d CPUs hold %d keys; the same number of additional keys was written and then deleted\n",
+		deletionsNodes, runtime.NumCPU(), o.keys)
+	fmt.Fprintf(w, "tombstone collection took %.1f s after the last deletion (%d tombstones left; target %v)\n",
+		took.Seconds(), left, maxTombstoneCollectionTime)
 	fmt.Fprintf(w, "live heap of a node: %.0f MiB before, %.0f MiB after the deletions, %.0f MiB after collection, %.2f times the initial size (target %.2f)\n",
 		before/mebibyte, full/mebibyte, after/mebibyte, after/before, maxHeapGrowth)
 	return errIfTargetMissed(left > 0 || took > maxTombstoneCollectionTime || after > maxHeapGrowth*before)

@@ -133,7 +133,8 @@ func (b *transferBench) verifyBalances(s *cluster) error {
 		for _, accounts := range b.shards {
 			for _, a := range accounts {
 				if has, want := listed[a.key], a.balance.Load(); has != want || has < 0 {
-					return fmt.Errorf("account %s has the balance %d at node %s, but the acknowledged transfers should leave %d", a.key, has, address, want)
+					return fmt.Errorf("account %s has the balance %d at node %s, but the acknowledged transfers should leave %d",
+						a.key, has, address, want)
 				}
 			}
 		}

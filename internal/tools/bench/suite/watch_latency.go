@@ -56,7 +56,8 @@ type receivedEvent struct {
 // newRoundFunc returns a function that runs one benchmark round, sending one write at a time. The round's results are
 // the median and the 99th percentile, in ms, of the time from a write to its watch event.
 func (w writerAndWatcher) newRoundFunc(sys *systemUnderTest, timeout time.Duration) roundFunc {
-	arrivals, over := make(chan receivedEvent, 64), make(chan struct{})
+	arrivals := make(chan receivedEvent, 64)
+	over := make(chan struct{})
 	sys.onCleanup(func() { close(over) })
 	go func() {
 		for a := (receivedEvent{}); a.err == nil; {
@@ -85,7 +86,10 @@ func (w writerAndWatcher) newRoundFunc(sys *systemUnderTest, timeout time.Durati
 			return roundResult{}, err
 		}
 		slices.Sort(took)
-		return roundResult{values: []float64{1000 * took.quantile(0.5).Seconds(), 1000 * took.quantile(0.99).Seconds()}, done: len(took)}, nil
+		return roundResult{
+			values: []float64{1000 * took.quantile(0.5).Seconds(), 1000 * took.quantile(0.99).Seconds()},
+			done:   len(took),
+		}, nil
 	}
 }
 

@@ -40,7 +40,8 @@ func (s *cluster) putThroughputTarget() float64 {
 
 // prepareWorkloads writes the given number of keys to each shard, and builds the requests for them.
 func prepareWorkloads(s *cluster, keys int) ([]workload, error) {
-	own, other := make([]string, 0, keys), make([]string, 0, keys)
+	own := make([]string, 0, keys)
+	other := make([]string, 0, keys)
 	tokens := make(map[string]string)
 	home, err := s.fetchStatus(s.Addresses[0])
 	if err != nil {
@@ -69,7 +70,8 @@ func prepareWorkloads(s *cluster, keys int) ([]workload, error) {
 		{name: "GET, forwarded", target: goalForwarded}, {name: "PUT, forwarded", writes: true},
 	}
 	for i := range keys {
-		mine, theirs := keysPath+own[i], keysPath+other[i]
+		mine := keysPath + own[i]
+		theirs := keysPath + other[i]
 		token := "X-Causal-Metadata: " + tokens[own[i]] + "\r\n"
 		for w, request := range [][]byte{
 			rawRequest("GET", mine, s.security.header, ""), rawRequest("GET", mine, s.security.header+token, ""), rawRequest("PUT", mine, s.security.header, putBody),

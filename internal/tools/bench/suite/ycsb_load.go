@@ -54,7 +54,8 @@ func (t *ycsbTarget) runTurn(w ycsbWorkload, rate float64, length time.Duration)
 	defer cancel(nil)
 	defer time.AfterFunc(2*length+requestTimeout, func() { cancel(context.DeadlineExceeded) }).Stop()
 	send := t.newSender(ctx, w)
-	servers, clients := cpuTimeOfAll(t.sys.processes), cpuTimeOf(os.Getpid())
+	servers := cpuTimeOfAll(t.sys.processes)
+	clients := cpuTimeOf(os.Getpid())
 	var counts load.Counts
 	if rate > 0 {
 		counts, turn.latencies, err = load.AtRate(defaultClients, rate, length, send)

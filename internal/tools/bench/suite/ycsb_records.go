@@ -140,7 +140,8 @@ func (r *records) audit(ctx context.Context, c RecordClient, increments bool) er
 			return err
 		}
 		if found <= before || increments && found != most {
-			return fmt.Errorf("acknowledged writes are lost: %d of them took %s from version %d to %d", most-before, recordKey(record), before, found)
+			return fmt.Errorf("acknowledged writes are lost: %d of them took %s from version %d to %d",
+				most-before, recordKey(record), before, found)
 		}
 	}
 	return nil

@@ -79,7 +79,11 @@ type sequiturClient struct {
 
 func (sys *systemUnderTest) newSequiturClient(consistency client.Consistency) (_ RecordClient, err error) {
 	c := new(sequiturClient)
-	c.store, err = client.New(client.Config{Nodes: sys.cluster.Addresses, Consistency: consistency, OnFallback: func(string) { c.fellBack.Store(true) }})
+	c.store, err = client.New(client.Config{
+		Nodes:       sys.cluster.Addresses,
+		Consistency: consistency,
+		OnFallback:  func(string) { c.fellBack.Store(true) },
+	})
 	if err == nil {
 		sys.onCleanup(c.Close)
 	}
