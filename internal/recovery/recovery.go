@@ -93,7 +93,9 @@ func NewPlanForKeys(ctx context.Context, directories []Directory, progress func(
 func newPlan(ctx context.Context, directories []Directory, progress func(), listsFinished bool) (*Plan, error) {
 	p := &Plan{unapplied: map[string]*store.Version{}, imports: map[string]*storedImport{}, reached: map[causal.ReplicaID]uint64{}}
 	p.listsFinished = listsFinished
-	p.Report.MissingShards, p.Report.Warnings = []string{}, []string{} // not null in JSON
+	// The lists must not be null in JSON.
+	p.Report.MissingShards = []string{}
+	p.Report.Warnings = []string{}
 	p.Report.StaleRanges = []KeyRange{}
 	p.Report.UnreadableKeys = []keylist.Key{}
 	tick := func() error {

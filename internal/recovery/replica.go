@@ -182,7 +182,8 @@ func (r *replica) hasSeen(v *store.Version, source *replica) certainty {
 			return unseen
 		case source.Configuration == nil:
 			result = possiblySeen
-		case !source.hasSurvivingOwner(slot, r.Configuration), !r.latest.Covers(dot) && source.mayHaveBeenLost(dot.Replica, r.Configuration):
+		case !source.hasSurvivingOwner(slot, r.Configuration),
+			!r.latest.Covers(dot) && source.mayHaveBeenLost(dot.Replica, r.Configuration):
 			result = possiblySeen
 		}
 	}

@@ -126,7 +126,8 @@ func (t *transactionResolver) inspect(v *store.Version) {
 		return
 	}
 	// Merging drops the nonce from a counter or set, so any command on one may belong to a transaction.
-	if _, missing := t.plan.findMissingDependency(v.Context); missing && (nonce != 0 || v.IsCounterOrSet() && new(v.State()).DecidedAt() != 0) {
+	_, missing := t.plan.findMissingDependency(v.Context)
+	if missing && (nonce != 0 || v.IsCounterOrSet() && new(v.State()).DecidedAt() != 0) {
 		recovered := &t.committedAt(v.Clock()).Recovered
 		*recovered = append(*recovered, v.Key)
 	}

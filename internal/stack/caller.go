@@ -204,8 +204,8 @@ func (c *caller) newCall(o *lab.Operation) *call {
 			return nil
 		}
 	}
-	// Such a call cannot succeed, so it should not hold up the client.
 	planned.Changes = next.Changes
+	// Such a call cannot succeed, so it should not hold up the client.
 	if planned.needsCurrentRelease() && r.operator.hasOlderFormats() {
 		next.tooEarly = true
 		next.Timeout = min(next.Timeout, (second / 5).Duration())

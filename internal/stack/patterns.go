@@ -21,7 +21,8 @@ func (s Scenario) runsPatterns() bool { return s.name == patternsName || s.name 
 
 // patternOf returns the pattern that a kind of request names, or "".
 func patternOf(kind workload.Kind) remote.Pattern {
-	if p := remote.Pattern(kind); slices.Contains([]remote.Pattern{remote.Lock, remote.Queue, remote.Claim, remote.Count, remote.FanOut, remote.Jobs, remote.Audit}, p) {
+	known := []remote.Pattern{remote.Lock, remote.Queue, remote.Claim, remote.Count, remote.FanOut, remote.Jobs, remote.Audit}
+	if p := remote.Pattern(kind); slices.Contains(known, p) {
 		return p
 	}
 	return ""

@@ -100,7 +100,8 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 		return nil, fmt.Errorf("the setting must be strong or available, or absent for the default; got %q", r.setting)
 	case r.isForOperator() != (o.Client == operatorClient):
 		return nil, fmt.Errorf("reshards and procedures belong to client %s, which sends nothing else", workload.ClientName(operatorClient))
-	case r.Kind == workload.Wait, r.Default, r.Stream, r.Garbled, r.Concern == "1", r.Concern == "local", r.Quorum && r.Kind != workload.Write:
+	case r.Kind == workload.Wait, r.Default, r.Stream, r.Garbled,
+		r.Concern == "1", r.Concern == "local", r.Quorum && r.Kind != workload.Write:
 		return nil, errors.New("the Go client decides about wait, default, stream, garbled, w=1, w=local and the quorum of a read; use waits, setting=strong or setting=available")
 	case r.waits && acquisition(r.Changes) == nil:
 		return nil, errors.New("only a write that acquires a lease can have the flag waits")

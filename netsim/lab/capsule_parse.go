@@ -41,7 +41,8 @@ const (
 // syntax, and the timeout. A word that begins with # starts a comment. The digest is optional, and its comment names
 // the Cast.Release that computed it, if there is one. Errors include the line number and a suggested fix.
 func ParseCapsule(text string, find func(name string) (System, error)) (Capsule, error) {
-	if strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff") || strings.HasPrefix(text, "c\x00") || strings.HasPrefix(text, "\x00c") {
+	hasUTF16Mark := strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff")
+	if hasUTF16Mark || strings.HasPrefix(text, "c\x00") || strings.HasPrefix(text, "\x00c") {
 		return Capsule{}, errors.New("lab: the capsule is in UTF-16; save it as UTF-8")
 	}
 	text = strings.TrimPrefix(text, "\ufeff") // the byte order mark of some editors

@@ -119,8 +119,8 @@ func (p *planRun[M]) staysSilent(calls []silentCall) bool {
 		}
 	}
 	longer := progressPatience + min(slices.Max(waits), maxCapsuleEnd)
-	later.Settled = later.Settled + longer
-	later.End = later.End + longer
+	later.Settled += longer
+	later.End += longer
 	return p.countResponses(system, &later, calls, 1) == 0
 }
 

@@ -261,7 +261,11 @@ func (s *shrinker) dropIrrelevantInputs(first *Result) {
 func (s *shrinker) dropFaultsAndOperations() {
 	s.step = "dropping"
 	s.acceptFirstFailing([]shrinkCandidate{
-		func(c *Case) bool { c.Faults, c.Operations = nil, nil; return true },
+		func(c *Case) bool {
+			c.Faults = nil
+			c.Operations = nil
+			return true
+		},
 		func(c *Case) bool { c.Operations = nil; return true },
 		func(c *Case) bool { c.Faults = nil; return true },
 	})

@@ -49,7 +49,8 @@ func init() {
 	flag.String(capsuleFlag, "", "replay only this capsule `file`")
 	flag.String(inspectFlag, "", "print the state at this `moment` of the run selected by -"+capsuleFlag+" or -"+seedFlag+": a time (35ms), a time plus some events (35ms+3), or a coverage probe")
 	flag.String(generatorFlag, "", "the `generator` of faults, harsh or sparse; sparse repeats the seeds of release 0.6.0 (default: Plan.Generator)")
-	for _, name := range []string{seedFlag, seedsFlag, forFlag, traceFlag, pictureFlag, capsuleFlag, generatorFlag} { // flags are parsed later, so they take precedence
+	// Flags are parsed later, so they take precedence.
+	for _, name := range []string{seedFlag, seedsFlag, forFlag, traceFlag, pictureFlag, capsuleFlag, generatorFlag} {
 		variable := strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
 		if value := os.Getenv(variable); value != "" {
 			if err := flag.Set(name, value); err != nil {

@@ -59,7 +59,8 @@ func Generate(seed netsim.Seed, s Shape) (schedule netsim.Schedule, minority net
 	switch kind := draw.Below(6); {
 	case s.HasStorm:
 	case s.Preferred != 0 && len(s.Regions) > 2 && !isAimed && aims.Below(3) > 0:
-		schedule, s.Regions = failedReturn(&aims, s), []netsim.NodeSet{s.Preferred} // no other region stays broken
+		schedule = failedReturn(&aims, s)
+		s.Regions = []netsim.NodeSet{s.Preferred} // no other region stays broken
 	case isAimed && aims.Below(3) > 0: // nothing else disturbs the phases
 	case s.CutsLinks:
 		schedule = s.storm().LinkFailures(&draw, lastBurst)

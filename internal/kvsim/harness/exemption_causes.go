@@ -14,7 +14,8 @@ import (
 
 // observeCauses records the causes of exemptions that a server's latest step shows.
 func (r *Run) observeCauses(s *Server) {
-	if s.Adopted != s.Former && s.Adopted != nil && slices.ContainsFunc(s.Adopted.Shards, func(s view.Shard) bool { return len(s.Serving) < 2 }) {
+	hasSoleOwner := func(s view.Shard) bool { return len(s.Serving) < 2 }
+	if s.Adopted != s.Former && s.Adopted != nil && slices.ContainsFunc(s.Adopted.Shards, hasSoleOwner) {
 		r.Impact.HadSoleOwner = true
 		r.Impact.hadSoleMember = r.Impact.hadSoleMember || CountJoined(s.Adopted) < 2
 	}
@@ -98,7 +99,8 @@ func (s *Server) HearsFromNoPeer() bool {
 	memberFor := s.Elapsed(s.Times.Entered).Duration()
 	for i := range m.Configuration().Members {
 		life := m.Configuration().Members[i].Life
-		if life != 0 && life != m.Incarnation() && m.IsMemberUp(i) && (m.MemberSilentFor(i) < memberFor || memberFor < s.Settings.HeartbeatInterval/2) {
+		isUpPeer := life != 0 && life != m.Incarnation() && m.IsMemberUp(i)
+		if isUpPeer && (m.MemberSilentFor(i) < memberFor || memberFor < s.Settings.HeartbeatInterval/2) {
 			return false
 		}
 	}

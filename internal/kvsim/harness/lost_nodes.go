@@ -37,9 +37,12 @@ func (r *Run) rollBackConfiguration(s *Server) {
 		other := r.Servers[g.ServerOf(view.IncarnationID(id))]
 		return other != s && other != nil && other.Life == view.IncarnationID(id) && !other.IsWiped()
 	}
-	if c == nil || g.Newest == nil || c.Cluster != g.Cluster || c.Index >= g.Newest.Index || len(voters) == 0 || slices.ContainsFunc(voters, lives) ||
-		slices.ContainsFunc(r.Servers, func(other *Server) bool { return other != nil && other.Adopted != nil && other.Adopted.Index > c.Index }) ||
-		!r.ExemptAt(configRolledBack, 0, netsim.Nodes(s.ID())) {
+	isBehind := c != nil && g.Newest != nil && c.Cluster == g.Cluster && c.Index < g.Newest.Index
+	if !isBehind || len(voters) == 0 || slices.ContainsFunc(voters, lives) {
+		return
+	}
+	isAhead := func(other *Server) bool { return other != nil && other.Adopted != nil && other.Adopted.Index > c.Index }
+	if slices.ContainsFunc(r.Servers, isAhead) || !r.ExemptAt(configRolledBack, 0, netsim.Nodes(s.ID())) {
 		return
 	}
 	for id := c.NextReplica; int(id) < len(g.Replicas); id++ { // these ids will be assigned again

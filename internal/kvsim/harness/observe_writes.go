@@ -20,7 +20,9 @@ func (r *Run) observeWrite(s *Server, a *core.AcceptedWrite) {
 	w := &r.buffers.write
 	when := AtNewWrite
 	*w = Write{At: s.Position, Made: r.World.Now()}
-	switch w.Call, w.Imported = r.CallOf(a.Request), r.importOfRequest(a.Life, a.Request); {
+	w.Call = r.CallOf(a.Request)
+	w.Imported = r.importOfRequest(a.Life, a.Request)
+	switch {
 	case a.Made != nil:
 		v := a.Made
 		w.Key = strings.Clone(v.Key)

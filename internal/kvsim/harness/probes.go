@@ -198,7 +198,8 @@ func (r *Run) reportConfigurationProbes(before, now *view.Configuration, outbox 
 	started := now.Reshard.Started != before.Reshard.Started
 	phase := started || now.Reshard.Phase != before.Reshard.Phase
 	when(started, ProbeReshardStarted)
-	when(started && slices.ContainsFunc(before.Assignments, func(a view.Assignment) bool { return a.Stage == view.Closed }), probeReshardPending)
+	isClosed := func(a view.Assignment) bool { return a.Stage == view.Closed }
+	when(started && slices.ContainsFunc(before.Assignments, isClosed), probeReshardPending)
 	when(phase && now.Reshard.Phase == view.Switched, ProbeReshardSwitched)
 	when(phase && now.Reshard.Phase == view.Aborted, ProbeReshardAborted)
 	when(len(now.Members) > len(before.Members), ProbeMemberJoined)

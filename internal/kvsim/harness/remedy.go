@@ -51,5 +51,6 @@ func (r *Run) reportsLostQuorum() bool {
 		return false
 	}
 	// A node cannot know that a silent voter is dead. Half of the voters can continue only if their log is settled.
-	return len(members) == 0 || r.World.Killed() != 0 || slices.ContainsFunc(members, func(s *Server) bool { return s.Log.Lost || !s.Log.Settled })
+	isUnsettled := func(s *Server) bool { return s.Log.Lost || !s.Log.Settled }
+	return len(members) == 0 || r.World.Killed() != 0 || slices.ContainsFunc(members, isUnsettled)
 }

@@ -155,7 +155,8 @@ func (r *run) countKeys() keyCounts {
 	for _, key := range r.Keys {
 		id := r.Known.Newest.Layout.Owner(shard.SlotOf(key))
 		var v *store.Version
-		if at := slices.IndexFunc(r.Servers, func(s *harness.Server) bool { return r.IsMember(s.Index) && s.Machine.Shard() == id }); at >= 0 {
+		isInShard := func(s *harness.Server) bool { return r.IsMember(s.Index) && s.Machine.Shard() == id }
+		if at := slices.IndexFunc(r.Servers, isInShard); at >= 0 {
 			v = r.Servers[at].Machine.Lookup(key)
 		}
 		if v != nil && !v.Deleted {

@@ -117,7 +117,7 @@ func (c *client) sendNext(now netsim.Clock, out *shell.Outbox) bool {
 		value = c.encodeChange(plan)
 		if value == nil {
 			f.Outcome = harness.Skipped
-			c.next = c.next + 1
+			c.next++
 			return false
 		}
 	}
@@ -287,7 +287,8 @@ func (r *run) observeResponse(opIndex int32, response *core.Response) {
 	f.got = causal.Context{Vector: f.got.Vector[:0]}
 	r.scratch, r.vector, f.tokenErr = r.Known.Tokens.Merge(&f.got, f.token, r.scratch, r.vector)
 	page := r.plan[opIndex].Op == wire.OpList && response.Status == wire.StatusAnswered
-	if !r.CheckRules(harness.AtClientResponse|harness.AtPage.OnlyIf(page), harness.Observation{Response: response, Number: opIndex, Token: &f.got}) {
+	observation := harness.Observation{Response: response, Number: opIndex, Token: &f.got}
+	if !r.CheckRules(harness.AtClientResponse|harness.AtPage.OnlyIf(page), observation) {
 		return
 	}
 	r.RecordRevealedToClient(response.Status, f.got.Vector)

@@ -62,7 +62,8 @@ var _ = define(harness.ListingsRules, workloadRule{
 			if l.w == nil {
 				return fmt.Errorf("a page shows a value of %q that was never written, or has the wrong expiry time", l.key)
 			}
-			if at := l.w.Expires(); at != 0 && at <= r.expiredFor(&r.opStates[o.Number].Need) && r.plan[o.Number].Kind != listChanges && !r.plan[o.Number].OmitValues {
+			listsValues := r.plan[o.Number].Kind != listChanges && !r.plan[o.Number].OmitValues
+			if at := l.w.Expires(); at != 0 && at <= r.expiredFor(&r.opStates[o.Number].Need) && listsValues {
 				return fmt.Errorf("a page shows %s, although the request's token has passed its expiry time", l.key)
 			}
 		}

@@ -33,9 +33,13 @@ func (r *run) lostAt(i int) netsim.Time {
 		gone = append(gone, l.Life)
 		losesLog := destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], call)
 		losesPlain := plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
-		if (losesLog || losesPlain) && (!call.Status.Definite() || r.HasLostWriteOf(r.log.Attempts[i].Request.ID, r.log.Attempts[i].Response, func(of *harness.ReplicaRecord) bool {
+		if !losesLog && !losesPlain {
+			continue
+		}
+		isLost := func(of *harness.ReplicaRecord) bool {
 			return losesLog || losesPlain && slices.Contains(gone, of.Life) // the writer may have handed its slots over
-		})) {
+		}
+		if !call.Status.Definite() || r.HasLostWriteOf(r.log.Attempts[i].Request.ID, r.log.Attempts[i].Response, isLost) {
 			return max(l.At, invoked)
 		}
 	}

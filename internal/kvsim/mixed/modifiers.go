@@ -84,7 +84,8 @@ func (s Scenario) applyModifiers(c *harness.Cluster) {
 	}
 	phases := c.Phases
 	events := c.MaxEvents
-	c.RequireProbes(core.ProbeForwardRetried, core.ProbeKeyLocked, core.ProbeIntentMet, core.ProbeWriteReplayed, core.ProbeMandateSought) // the triggers of the modifier ambushes
+	// The triggers of the modifier ambushes.
+	c.RequireProbes(core.ProbeForwardRetried, core.ProbeKeyLocked, core.ProbeIntentMet, core.ProbeWriteReplayed, core.ProbeMandateSought)
 	for _, m := range harness.Modifiers {
 		if slices.Contains(s.Modifiers, m.Name) {
 			m.Apply(c)
@@ -108,14 +109,14 @@ func (s Scenario) applyModifiers(c *harness.Cluster) {
 	}
 	c.Phases = lab.Phases{ChaosEnd: phases.ChaosEnd, Settled: phases.Settled + repairTime, End: phases.End + repairTime}
 	c.MaxEvents = 4 * events
-	c.Faults.Count = c.Faults.Count / 4
-	c.FalseSyncs.Count = c.FalseSyncs.Count / 2
+	c.Faults.Count /= 4
+	c.FalseSyncs.Count /= 2
 	c.Lags = netsim.Swarm{}
 	if a := &c.Administration; s.hasLateNode() {
 		c.Servers = s.Nodes
 		c.Founders = s.founders()
 		c.Late = netsim.Range{Min: 2 * second, Max: 8 * second}
-		a.Operations = a.Operations / 2
+		a.Operations /= 2
 		a.From = 2 * second
 		a.To = faultsEnd
 		a.MaxTimeout = workload.LongTimeout

@@ -23,7 +23,8 @@ var _ = define(harness.AdminRules, harness.Rule{
 			if o.Before.IsStandIn(o.Before.MemberOf(m.Life)) {
 				continue // its address is judged with its member
 			}
-			isRequested := m.Leaving || m.Draining || m.Address == remove.Address || slices.Contains(reconfigure.Change.Addresses, m.Address)
+			isRequested := m.Leaving || m.Draining || m.Address == remove.Address ||
+				slices.Contains(reconfigure.Change.Addresses, m.Address)
 			if !isRequested && (m.Life == 0 || m.Life != evict.Life) && !IsStaying(o.After, m.Address) {
 				return fmt.Errorf("log entry %d removes %s without a request", o.After.Index, m.Address)
 			}
@@ -52,9 +53,11 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 		allowed = map[view.Result]bool{view.Exists: exists, view.Done: !exists && IsStaying(after, op.Address)}
 	case view.Remove:
 		at := before.MemberAt(op.Address)
-		last := at >= 0 && before.Members[at].Shard != 0 && !slices.ContainsFunc(before.Shard(before.Members[at].Shard).Serving, func(owner int) bool {
+		isOtherLiveOwner := func(owner int) bool {
 			return owner != at && !slices.Contains(op.Down, before.Members[owner].Life)
-		})
+		}
+		hasShard := at >= 0 && before.Members[at].Shard != 0
+		last := hasShard && !slices.ContainsFunc(before.Shard(before.Members[at].Shard).Serving, isOtherLiveOwner)
 		allowed = map[view.Result]bool{
 			view.NotFound: at < 0, view.LastMember: last, view.Busy: at >= 0 && copying,
 			view.Done: at >= 0 && !IsStaying(after, op.Address), view.Unsafe: before.ReplicaCount > 0,

@@ -31,7 +31,8 @@ var (
 // Rules returns all rules.
 func Rules() []Rule {
 	return []Rule{
-		ruleWritten, ruleRejected, ruleResponse, ruleCommitted, ruleOnce, ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable,
+		ruleWritten, ruleRejected, ruleResponse, ruleCommitted, ruleOnce,
+		ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable,
 		ruleCausal, ruleRises, ruleRevision, ruleUpgrade,
 	}
 }

@@ -179,7 +179,7 @@ func (a *historyChecker) initEvent(e *event) {
 			}
 			e.writes = append(e.writes, w)
 			a.writes[change.Key] = append(a.writes[change.Key], w)
-			a.total = a.total + 1
+			a.total++
 		}
 	}
 }
@@ -212,7 +212,8 @@ func (a *historyChecker) mayReplayLaterValue(c *Call) bool {
 // wasSent reports whether a matching change of a key was sent before a time.
 func (a *historyChecker) wasSent(key string, before Time, matches func(Change) bool) bool {
 	return slices.ContainsFunc(a.Calls, func(c Call) bool {
-		return c.Invoked < before && slices.ContainsFunc(c.Changes, func(change Change) bool { return change.Key == key && matches(change) })
+		matchesAtKey := func(change Change) bool { return change.Key == key && matches(change) }
+		return c.Invoked < before && slices.ContainsFunc(c.Changes, matchesAtKey)
 	})
 }
 

@@ -38,7 +38,9 @@ func mayFailOnValue(c *Change, text string, revision uint64) bool {
 		return true
 	case c.If == IfAbsent || c.Action == Acquire:
 		return text != ""
-	case c.If == IfPresent && text == "", c.If == IfValue && text != c.Expected, c.If == IfLease && FencingToken(text) != FencingToken(c.Expected):
+	case c.If == IfPresent && text == "",
+		c.If == IfValue && text != c.Expected,
+		c.If == IfLease && FencingToken(text) != FencingToken(c.Expected):
 		return true
 	}
 	return c.Max != 0 && parseCounter(text)+parseCounter(c.Value) > c.Max
@@ -61,7 +63,8 @@ func isValidResult(c *Change, r *Result) bool {
 		return r.Removed == slices.Contains(InsertedElements(c.Expected), c.Value)
 	case c.Action != Add:
 		return r.Existed || !r.Removed
-	case c.If == IfValue && parseCounter(r.Value) != parseCounter(c.Expected)+parseCounter(c.Value), c.Max != 0 && parseCounter(r.Value) > c.Max:
+	case c.If == IfValue && parseCounter(r.Value) != parseCounter(c.Expected)+parseCounter(c.Value),
+		c.Max != 0 && parseCounter(r.Value) > c.Max:
 		return false
 	}
 	return r.Existed == (r.Value != c.Value)
@@ -76,8 +79,10 @@ func (a *historyChecker) checkIdempotency() *Violation {
 		e := a.eventOf[i]
 		sharesID := func(other Call) bool {
 			// A command that timed out after its condition had failed is rejected, but the failure may still be recorded.
-			mayBeRecorded := !other.Unlogged && (other.Status != Rejected || slices.ContainsFunc(other.Changes, func(c Change) bool { return c.isConditional() }))
-			return other.ID == c.ID && other.Invoked < c.Returned && mayBeRecorded && canonicalChanges(other.Changes) != canonicalChanges(c.Changes)
+			mayBeRecorded := !other.Unlogged &&
+				(other.Status != Rejected || slices.ContainsFunc(other.Changes, func(c Change) bool { return c.isConditional() }))
+			return other.ID == c.ID && other.Invoked < c.Returned && mayBeRecorded &&
+				canonicalChanges(other.Changes) != canonicalChanges(c.Changes)
 		}
 		releasesID := func(other Call) bool {
 			sameStream := c.Stream != "" && other.Stream == c.Stream

@@ -129,7 +129,8 @@ func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
 				m.tracked.add(w.id)
 			}
 			if w.Action == Acquire && e.status.Definite() {
-				m.tokens[w.label] = FencingToken(a.Calls[e.result].Results[slices.IndexFunc(a.Calls[e.result].Changes, func(c Change) bool { return c.Key == w.Key })].Value)
+				position := slices.IndexFunc(a.Calls[e.result].Changes, func(c Change) bool { return c.Key == w.Key })
+				m.tokens[w.label] = FencingToken(a.Calls[e.result].Results[position].Value)
 			}
 		}
 	}
@@ -137,7 +138,8 @@ func (a *historyChecker) newSerialModel() (m *serialModel, ops []serialOp) {
 		// A write whose effect appears in no response can be left out, unless it can make a key absent, renew a
 		// lease, change an exact key, or be mistaken for another write.
 		leavesNoTrace := func(w *write) bool { return w.Action == Delete || w.TTL != 0 || m.exact[w.Key] || a.repeatsValue(w) }
-		if (e.command || a.Calls[e.result].Strong) && e.status != Rejected && (e.knownAt != never || e.mayRunAgain || slices.ContainsFunc(e.writes, leavesNoTrace)) {
+		isOrdered := (e.command || a.Calls[e.result].Strong) && e.status != Rejected
+		if isOrdered && (e.knownAt != never || e.mayRunAgain || slices.ContainsFunc(e.writes, leavesNoTrace)) {
 			o := serialOp{event: e}
 			if !a.mayFollowLostQuorumWrite(e) {
 				o.found = m.toSerialObservedValues(e.observed)

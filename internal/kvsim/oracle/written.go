@@ -21,7 +21,8 @@ func (h *History) CanResultIn(key, value string) bool {
 	isCounter := parseCounter(value) > 0
 	return !slices.ContainsFunc(v.updates, func(update string) bool {
 		// An addition that is applied three times looks like the next larger one.
-		isRepetition := isCounter && slices.ContainsFunc(labels, func(label string) bool { return 3*parseCounter(label) == parseCounter(update) })
+		isTripled := func(label string) bool { return 3*parseCounter(label) == parseCounter(update) }
+		isRepetition := isCounter && slices.ContainsFunc(labels, isTripled)
 		return isUnknown(update) && !isRepetition
 	})
 }

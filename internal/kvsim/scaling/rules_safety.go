@@ -85,7 +85,8 @@ var keepsQuorums = harness.Rule{
 			}
 		}
 		endsNow := canDecide(o.Before, o.Server, isAbsent) && !canDecide(o.After, o.Server, isAbsent)
-		endsLater := hasMajority(voters(o.Before, o.Server, isAbsent), isAbsent) && !hasMajority(voters(o.After, o.Server, isAbsent), isAbsent)
+		endsLater := hasMajority(voters(o.Before, o.Server, isAbsent), isAbsent) &&
+			!hasMajority(voters(o.After, o.Server, isAbsent), isAbsent)
 		if endsNow || endsLater {
 			return fmt.Errorf("log entry %d ends the quorum of the configuration log: too many voters were down", o.After.Index)
 		}

@@ -48,7 +48,8 @@ func Start(s Setup) (*Run, error) {
 	r := &Run{setup: s}
 	rules := harness.MergeRules(noderules.Rules(), writerules.Rules())
 	if s.AfterStep != nil {
-		rules = append(rules, &harness.Rule{Updates: harness.StateUpdates{harness.AtStep: func(_ *harness.Run, o *harness.Observation) { s.AfterStep(o.Server) }}})
+		afterStep := func(_ *harness.Run, o *harness.Observation) { s.AfterStep(o.Server) }
+		rules = append(rules, &harness.Rule{Updates: harness.StateUpdates{harness.AtStep: afterStep}})
 	}
 	r.Run = harness.NewRun(&r.setup.Cluster, r, rules)
 	config := r.Reset(harness.Case{Seed: s.Seed, Schedule: s.Schedule, Names: s.Names, Keys: s.Keys, Backups: s.Backups})

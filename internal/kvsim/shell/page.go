@@ -150,7 +150,9 @@ func (ps *Pages) restart(p *pendingPage) {
 		c = s.configuration
 		q.Least = &s.start
 	}
-	q.Window, q.SplitParts = partWindow, 1 // even the few keys of a run are fetched in several ranges
+	// Even the few keys of a run are fetched in several ranges.
+	q.Window = partWindow
+	q.SplitParts = 1
 	p.Page = page.New(c, q, tokens)
 	p.configuration = c
 	p.requested = nil

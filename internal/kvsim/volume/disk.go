@@ -43,7 +43,9 @@ func (d *disk) apply(record core.Record, keys *keySpace) (s *stored) {
 	if len(record.Value) > 0 {
 		reader := codec.NewReader(record.Value)
 		s = &stored{Version: store.ReadVersion(&reader), bytes: len(record.Value)}
-		s.number, s.Value, s.Context = numberOf(s.Value), nil, append([]byte(nil), s.Context...) // the context shares the value's memory
+		s.number = numberOf(s.Value)
+		s.Value = nil
+		s.Context = append([]byte(nil), s.Context...) // the context shares the value's memory
 	}
 	d.versions[key] = s
 	return s

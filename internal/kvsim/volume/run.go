@@ -91,8 +91,11 @@ func (r *run) simulate(o lab.Options) lab.Result {
 	}
 	return lab.RunSimulation(lab.Setup[shell.Packet]{
 		Config: r.config,
-		Begin:  func(w *netsim.World[shell.Packet]) { r.world, r.harness.World = w, w },
-		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.finalFailure(violation) },
+		Begin: func(w *netsim.World[shell.Packet]) {
+			r.world = w
+			r.harness.World = w
+		},
+		Judge: func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.finalFailure(violation) },
 		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
 			r.harness.ReportTier(result)
 			result.Details = r.stats(result)

@@ -114,6 +114,11 @@ type task struct {
 	search       *quorumSearch // nil unless the task has the default setting, and still insists on a quorum
 }
 
+// hasOptionalID reports whether the task has a random idempotency key on which nothing depends yet.
+func (t *task) hasOptionalID() bool {
+	return t.ID == AutoID && t.id != "" && !t.Quorum && t.search == nil && !t.maybeApplied
+}
+
 // NewClient returns the client with the given index, which runs its operations of plan.
 func NewClient(log *Log, plan []lab.Operation, index int) *Client {
 	c := &Client{log: log, plan: plan, seen: make(LastSeen), sent: make(map[string]*task)}
@@ -194,7 +199,7 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 		call.Stream = t.id[:strings.LastIndexByte(t.id, '.')]
 	}
 	// As in package client, a plain write with a random idempotency key needs no quorum until it has to be retried.
-	if t.ID == AutoID && t.id != "" && (t.Concern == "" || t.Concern == "local") && !t.Quorum && t.search == nil && !t.maybeApplied && isPlainReset(t.Changes) {
+	if t.hasOptionalID() && (t.Concern == "" || t.Concern == "local") && isPlainReset(t.Changes) {
 		call.NoQuorum = true
 	} else if t.Concern == "local" && t.id != "" {
 		call.RequireQuorum = true
@@ -324,7 +329,11 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 	if t.Aside {
 		session := c.session
 		token := c.token
-		c.resume = func() { c.session, c.token, c.watcher = session, token, shell.Watcher{} }
+		c.resume = func() {
+			c.session = session
+			c.token = token
+			c.watcher = shell.Watcher{}
+		}
 	}
 	if t.Fresh || t.Aside {
 		c.newSession()
@@ -336,7 +345,8 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	t := c.task
 	request := c.pending
-	c.pending, c.wake = nil, now+netsim.Microsecond // the oracle needs the next call to begin later
+	c.pending = nil
+	c.wake = now + netsim.Microsecond // the oracle needs the next call to begin later
 	if t.Kind == Reshard {
 		c.task = nil
 		return
@@ -370,7 +380,7 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	case call.Status == oracle.Unknown:
 		t.maybeApplied = true
 		retry = t.Changes == nil || t.id != ""
-	case response.Status == wire.StatusNoMajority && t.search == nil && t.ID == AutoID && t.id != "" && !t.maybeApplied && !t.Quorum && !oracle.NeedsQuorum(t.Changes):
+	case response.Status == wire.StatusNoMajority && t.hasOptionalID() && !oracle.NeedsQuorum(t.Changes):
 		t.id = ""
 		if c.wake < t.deadline { // only the idempotency key needed a quorum, so resend without it
 			return

@@ -41,7 +41,11 @@ func describeRequest(call *oracle.Call, a *Attempt) string {
 	if call.RequireQuorum || a.Request.Quorum {
 		text += ", quorum"
 	}
-	text += map[core.WriteConcern]string{core.CopiesLocal: ", w=local", core.CopiesMajority: ", w=majority", core.CopiesAll: ", w=all"}[a.Request.Copies]
+	text += map[core.WriteConcern]string{
+		core.CopiesLocal:    ", w=local",
+		core.CopiesMajority: ", w=majority",
+		core.CopiesAll:      ", w=all",
+	}[a.Request.Copies]
 	if a.Request.Tokens == "" {
 		text += ", no token"
 	}

@@ -18,7 +18,11 @@ import (
 func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Request {
 	r := &shell.Request{}
 	r.Quorum = planned.Quorum && call.Changes == nil
-	r.Copies = map[string]core.WriteConcern{"local": core.CopiesLocal, "majority": core.CopiesMajority, "all": core.CopiesAll}[planned.Concern]
+	r.Copies = map[string]core.WriteConcern{
+		"local":    core.CopiesLocal,
+		"majority": core.CopiesMajority,
+		"all":      core.CopiesAll,
+	}[planned.Concern]
 	switch {
 	case planned.Kind == Wait:
 		change := wire.Change{Key: "l0", Action: wire.Wait, Ticket: planned.ticket}
@@ -162,9 +166,11 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 				result.Value = ""
 			}
 			if call.Changes[i].Action == oracle.Remove && !e.Failed() {
-				result.Value, result.Removed = "", result.Value == "1"
+				result.Removed = result.Value == "1"
+				result.Value = ""
 			}
-			if change := encodeChange(&call.Changes[i]); (change.IsUpdate() || change.KeepsValueOrExpiry()) && !e.Failed() && e.Expires != 0 {
+			change := encodeChange(&call.Changes[i])
+			if (change.IsUpdate() || change.KeepsValueOrExpiry()) && !e.Failed() && e.Expires != 0 {
 				result.Expires = time.UnixMilli(e.Expires.Millis()).Sub(start)
 			}
 			call.Results = append(call.Results, result)

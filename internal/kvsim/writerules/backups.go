@@ -86,7 +86,8 @@ func checkImportIsPresent(r *harness.Run, o *harness.Import) error {
 			continue
 		}
 		v := s.Machine.Lookup(o.Key)
-		if gone := r.DroppedTombstone(s, o.Key); gone != nil && gone.Order.Clock >= o.Time && (v == nil || r.RevivesDeletedKey(v.Dot, gone)) {
+		gone := r.DroppedTombstone(s, o.Key)
+		if gone != nil && gone.Order.Clock >= o.Time && (v == nil || r.RevivesDeletedKey(v.Dot, gone)) {
 			continue
 		}
 		if v == nil || v.Clock() < o.Time {

@@ -22,8 +22,9 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 			if c == nil {
 				continue
 			}
-			if a := c.Assignment(dot.Replica); a != nil && (a.Stage == view.Serving || a.Stage == view.Interim) && a.Slots.Has(o.NewWrite.Slot) &&
-				harness.HoldsSlotAtStage(c, o.Server.Life, o.NewWrite.Slot, view.Serving) {
+			a := c.Assignment(dot.Replica)
+			isAssigned := a != nil && (a.Stage == view.Serving || a.Stage == view.Interim) && a.Slots.Has(o.NewWrite.Slot)
+			if isAssigned && harness.HoldsSlotAtStage(c, o.Server.Life, o.NewWrite.Slot, view.Serving) {
 				return nil
 			}
 		}

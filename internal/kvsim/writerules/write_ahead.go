@@ -34,7 +34,8 @@ func checkMessageWaitsForSync(s *harness.Server, r *harness.Run, after core.Posi
 		return nil // the sending incarnation ended within this step
 	}
 	l := &s.Ledger
-	if err := checkWaitsForRecords(l, after, "its incarnation", func(p *harness.UnsyncedRecord) bool { return p.Key[0] == harness.RecordIncarnation }); err != nil {
+	isIncarnationRecord := func(p *harness.UnsyncedRecord) bool { return p.Key[0] == harness.RecordIncarnation }
+	if err := checkWaitsForRecords(l, after, "its incarnation", isIncarnationRecord); err != nil {
 		return err
 	}
 	_, joins := m.Body.(*wire.Enter)
@@ -90,7 +91,8 @@ func checkMessageWaitsForSync(s *harness.Server, r *harness.Run, after core.Posi
 	case *wire.LogAppend:
 		return checkLogMessageWaitsForSync(s, after, b.LogHeader, cmp.Or(b.Entry, &wire.LogEntry{}).ID)
 	case *wire.Raft:
-		if err := checkWaitsForRecords(l, after, "the state of its configuration log", func(p *harness.UnsyncedRecord) bool { return p.Key[0] == harness.RecordLog }); err != nil {
+		isLogRecord := func(p *harness.UnsyncedRecord) bool { return p.Key[0] == harness.RecordLog }
+		if err := checkWaitsForRecords(l, after, "the state of its configuration log", isLogRecord); err != nil {
 			return err
 		}
 		return checkWaitsForEarlierRecords(s, after, "its configuration log")

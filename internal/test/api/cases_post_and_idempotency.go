@@ -14,7 +14,8 @@ const (
 // postAndIdempotencyCases returns the test cases of one client session that uses every kind of POST and of idempotent
 // write.
 func postAndIdempotencyCases() []Case {
-	cases := slices.Concat(idempotentWriteCases(), counterAndSetCases(), expiringCounterAndSetCases(), timeToLiveCases(), spellingCases(), leaseCases(), transactionCases())
+	cases := slices.Concat(idempotentWriteCases(), counterAndSetCases(), expiringCounterAndSetCases(),
+		timeToLiveCases(), spellingCases(), leaseCases(), transactionCases())
 	for i := range cases {
 		if cases[i].Status != 422 {
 			cases[i].Save = "c"

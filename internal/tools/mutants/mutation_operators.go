@@ -95,7 +95,8 @@ func (m *mutator) mutateNode(n ast.Node) {
 	case *ast.CallExpr:
 		m.mutateCall(n)
 	case *ast.Ident:
-		if value := m.info.Types[n].Value; value != nil && m.info.Uses[n] == types.Universe.Lookup(n.Name) && (n.Name == "true" || n.Name == "false") {
+		isBoolean := n.Name == "true" || n.Name == "false"
+		if value := m.info.Types[n].Value; value != nil && m.info.Uses[n] == types.Universe.Lookup(n.Name) && isBoolean {
 			if id := m.registerMutant(n, "not "); n.Name == "true" {
 				m.replaceNode(n, fmt.Sprintf("!mutants0.Is(%d)", id))
 			} else {
@@ -190,7 +191,8 @@ func (m *mutator) mutateCall(n *ast.CallExpr) {
 	for i := range len(n.Args) - 1 {
 		a := n.Args[i]
 		b := n.Args[i+1]
-		if !m.isVariable(a) || !m.isVariable(b) || !types.Identical(m.info.TypeOf(a), m.info.TypeOf(b)) || m.sourceText(a) == m.sourceText(b) {
+		canSwap := m.isVariable(a) && m.isVariable(b) && types.Identical(m.info.TypeOf(a), m.info.TypeOf(b))
+		if !canSwap || m.sourceText(a) == m.sourceText(b) {
 			continue
 		}
 		id := m.registerMutant(n, "swapped ")

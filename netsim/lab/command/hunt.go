@@ -124,9 +124,9 @@ func (c *commandState) finishHunt(all []*huntResult, duration time.Duration, int
 			}
 		}
 		x.Complaints = reviewProblems(review)
-		whole.Seeds = whole.Seeds + x.Seeds
-		whole.Failed = whole.Failed + x.Failed
-		whole.Undecided = whole.Undecided + x.Undecided
+		whole.Seeds += x.Seeds
+		whole.Failed += x.Failed
+		whole.Undecided += x.Undecided
 		whole.Review = append(whole.Review, review...)
 		_, isSwarm := x.system.(lab.Swarm)
 		if isSwarm && c.verbose || len(x.Complaints) > 0 || len(c.sections) > 0 {

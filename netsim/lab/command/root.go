@@ -187,7 +187,8 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	root.Flags().AddFlag(&seed)
 	root.Flags().AddFlag(run.Flags().Lookup("trace"))
 	root.CompletionOptions.DisableDefaultCmd = true
-	root.AddCommand(run, sweep, newReplayCommand(c), newShrinkCommand(c), newHuntCommand(c), newExplainCommand(c), newInspectCommand(c), newMergeCommand(c))
+	root.AddCommand(run, sweep, newReplayCommand(c), newShrinkCommand(c), newHuntCommand(c),
+		newExplainCommand(c), newInspectCommand(c), newMergeCommand(c))
 	root.AddCommand(p.More...)
 	if explorable := c.explorableSystems(); len(explorable) > 0 {
 		root.AddCommand(newExploreCommand(c, explorable))

@@ -75,9 +75,9 @@ func measureThroughputAgainstTrivialServer(o options, s *cluster) ([]workloadRes
 			after := s.cpuTime()
 			ceilingAfter := cpuTimeOf(s.ceiling.PID())
 			if round >= 0 {
-				r.count = r.count + rate
+				r.count += rate
 				r.cpu = r.cpu + after - before
-				r.ceilingCount = r.ceilingCount + top
+				r.ceilingCount += top
 				r.ceilingCPU = r.ceilingCPU + ceilingAfter - ceilingBefore
 				r.rates = append(r.rates, rate)
 				r.ceilings = append(r.ceilings, top)

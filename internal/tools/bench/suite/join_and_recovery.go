@@ -33,7 +33,8 @@ func measureJoinAndRecovery(s *cluster, keys int, w io.Writer) error {
 		return err
 	}
 	begin := time.Now()
-	if err := s.requestJSON(nil, http.MethodPut, s.Addresses[0], shardPath+"add-member/"+memberShard, fmt.Sprintf(`{"socket-address":%q}`, address)); err != nil {
+	payload := fmt.Sprintf(`{"socket-address":%q}`, address)
+	if err := s.requestJSON(nil, http.MethodPut, s.Addresses[0], shardPath+"add-member/"+memberShard, payload); err != nil {
 		return err
 	}
 	added := time.Since(begin)

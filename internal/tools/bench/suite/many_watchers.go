@@ -32,13 +32,16 @@ func (p *clusterComparison) compareWithWatchers(o options, w io.Writer) error {
 	}
 	defer watchers.close()
 	for i, c := range watchers.clients {
-		if _, err := c.conn.Write(rawRequest("GET", fmt.Sprintf("%s?prefix=%s", listingPath, watchedKey(i)), acceptEvents, "")); err != nil {
+		watch := rawRequest("GET", fmt.Sprintf("%s?prefix=%s", listingPath, watchedKey(i)), acceptEvents, "")
+		if _, err := c.conn.Write(watch); err != nil {
 			return err
 		}
 	}
 	for _, c := range watchers.clients {
 		for line := []byte(nil); !bytes.HasPrefix(line, []byte("data: ")); {
-			if line, err = c.reader.ReadSlice('\n'); err != nil || bytes.HasPrefix(line, []byte("HTTP/")) && !bytes.Contains(line, []byte(" 200 ")) {
+			line, err = c.reader.ReadSlice('\n')
+			isRefusal := bytes.HasPrefix(line, []byte("HTTP/")) && !bytes.Contains(line, []byte(" 200 "))
+			if err != nil || isRefusal {
 				return fmt.Errorf("cannot start a watch: the last line read is %q: %w", line, err)
 			}
 		}

@@ -69,7 +69,8 @@ func (sys *systemUnderTest) startNATS() (client RecordClient, err error) {
 	routes := addresses[replicas:]
 	for i := range replicas {
 		name := fmt.Sprint("nats-", i)
-		if err := sys.startPeerServer(natsCommand, NATSServer{name, filepath.Join(sys.scratch, name), clients[i], routes[i], routes}); err != nil {
+		server := NATSServer{name, filepath.Join(sys.scratch, name), clients[i], routes[i], routes}
+		if err := sys.startPeerServer(natsCommand, server); err != nil {
 			return nil, err
 		}
 	}

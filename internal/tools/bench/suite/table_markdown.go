@@ -138,7 +138,8 @@ func (m benchmarkRowResults) formatCell(lineIndex int, col systemColumn) string 
 // printFootnotes prints the notes below the results table: the hardware, the versions and the method of measurement.
 func (t *comparisonTable) printFootnotes(w io.Writer, all []benchmarkRowResults, took time.Duration) {
 	fmt.Fprintf(w, "\n%s\n", describeMachine(took))
-	if commit, err := commandOutput(newInterruptibleCommand(t.ctx, "git", "-C", t.trees[colTree], "describe", "--always", "--dirty", "--exclude=*")); err == nil {
+	describe := newInterruptibleCommand(t.ctx, "git", "-C", t.trees[colTree], "describe", "--always", "--dirty", "--exclude=*")
+	if commit, err := commandOutput(describe); err == nil {
 		fmt.Fprintf(w, "Sequitur is at commit %s.\n", strings.TrimSpace(string(commit)))
 	}
 	fmt.Fprintf(w, "Each figure is the median of %d rounds of %v, or of %d longer rounds.\n", t.rounds, t.roundTime, (t.rounds+1)/2)

@@ -74,7 +74,8 @@ func (b *transferBench) createAccounts(s *cluster, accounts int) error {
 		var body struct {
 			Shard int `json:"shard-id,string"`
 		}
-		if err := s.requestJSON(&body, http.MethodPut, s.Addresses[0], keysPath+a.key, fmt.Sprintf(`{"value":%d}`, openingBalance)); err != nil {
+		payload := fmt.Sprintf(`{"value":%d}`, openingBalance)
+		if err := s.requestJSON(&body, http.MethodPut, s.Addresses[0], keysPath+a.key, payload); err != nil {
 			return err
 		}
 		b.shards[body.Shard%2] = append(b.shards[body.Shard%2], a)

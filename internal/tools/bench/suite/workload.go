@@ -74,7 +74,9 @@ func prepareWorkloads(s *cluster, keys int) ([]workload, error) {
 		theirs := keysPath + other[i]
 		token := "X-Causal-Metadata: " + tokens[own[i]] + "\r\n"
 		for w, request := range [][]byte{
-			rawRequest("GET", mine, s.security.header, ""), rawRequest("GET", mine, s.security.header+token, ""), rawRequest("PUT", mine, s.security.header, putBody),
+			rawRequest("GET", mine, s.security.header, ""),
+			rawRequest("GET", mine, s.security.header+token, ""),
+			rawRequest("PUT", mine, s.security.header, putBody),
 			rawRequest("GET", theirs, s.security.header, ""), rawRequest("PUT", theirs, s.security.header, putBody),
 		} {
 			all[w].requests = append(all[w].requests, request)
