@@ -13,11 +13,6 @@ type Usage struct {
 	scannedBytes int64 // the part of ResidentBytes that only scans have read
 }
 
-// TotalBytes returns the memory that the entries would take if all values were resident.
-func (u Usage) TotalBytes() int64 {
-	return u.FixedBytes + u.ResidentBytes + u.ColdBytes - coldValueBytes*u.ColdValues
-}
-
 // add adds other to u if sign is 1, and subtracts it if sign is -1.
 func (u *Usage) add(other Usage, sign int64) {
 	u.FixedBytes += sign * other.FixedBytes
