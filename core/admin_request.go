@@ -77,7 +77,8 @@ func (ad *adminHandler) handleRequest(r *Request) {
 		return
 	case ad.readOnly && r.Op != wire.OpPreview:
 		ad.probe(ProbeFullRefused)
-		ad.respond(req, Response{Status: wire.StatusFull, Reason: ad.describeOutOfSpace(ad.self) + "; nothing was changed. Ask another node, or make room"})
+		reason := ad.describeOutOfSpace(ad.self) + "; nothing was changed. Ask another node, or make room"
+		ad.respond(req, Response{Status: wire.StatusFull, Reason: reason})
 		return
 	case len(ad.requests) >= ad.config.Limits.AdminRequests:
 		ad.probe(ProbeOverloaded)
@@ -131,7 +132,8 @@ func (ad *adminHandler) deadlineTimer() timer {
 func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {
 	own := &ad.configuration.Members[ad.self]
 	if req.proposed && own.LastRequest == req.number {
-		req.decided, req.outcome = true, own.LastOutcome
+		req.decided = true
+		req.outcome = own.LastOutcome
 		req.deadline = ad.mono + ad.config.ReshardPatience
 		return true
 	}
@@ -341,11 +343,15 @@ func (ad *adminHandler) abortStalledReshard() {
 		return
 	}
 	now := reshardProgress{
-		started: reshard.Started, epoch: ad.configuration.Epoch, prepared: ad.configuration.PreparedMemberCount(), copied: ad.transfers.totalProgress().Moved,
-		since: ad.lastProgress.since,
+		started:  reshard.Started,
+		epoch:    ad.configuration.Epoch,
+		prepared: ad.configuration.PreparedMemberCount(),
+		copied:   ad.transfers.totalProgress().Moved,
+		since:    ad.lastProgress.since,
 	}
 	if now != ad.lastProgress {
-		ad.lastProgress, ad.lastProgress.since = now, ad.mono
+		ad.lastProgress = now
+		ad.lastProgress.since = ad.mono
 	}
 	isStalled := ad.mono-ad.lastProgress.since >= ad.config.ReshardPatience
 	if !ad.raft.IsLeader() || !isStalled && !ad.rareBranch("reshard.give_up") {

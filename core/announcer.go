@@ -45,7 +45,8 @@ func (an *announcer) healthTimer() timer {
 
 // announceHealth sends this node's new report to the neighbors that may be reachable.
 func (an *announcer) announceHealth() {
-	an.announcedHealth, an.nextHealthAt = an.ownHealth(), an.mono+an.config.HeartbeatInterval/4
+	an.announcedHealth = an.ownHealth()
+	an.nextHealthAt = an.mono + an.config.HeartbeatInterval/4
 	an.heartbeat = nil // the next one needs a later serial, even if the report changes back
 	change := &wire.HealthChange{Serial: an.nextSerial(), Health: an.announcedHealth}
 	for _, member := range an.others {

@@ -309,10 +309,19 @@ func (o *Output) reset() {
 	clear(o.Replies)
 	clear(o.Records)
 	clear(o.Collected)
-	o.Sends, o.Replies, o.Accepted, o.Probes, o.Records = o.Sends[:0], o.Replies[:0], o.Accepted[:0], o.Probes[:0], o.Records[:0]
+	o.Sends = o.Sends[:0]
+	o.Replies = o.Replies[:0]
+	o.Accepted = o.Accepted[:0]
+	o.Probes = o.Probes[:0]
+	o.Records = o.Records[:0]
 	o.Collected = o.Collected[:0]
 	o.Loads = nil
-	o.Logs, o.Warnings, o.Alarms, o.Queued, o.Forget, o.text = nil, nil, nil, false, false, o.text[:0]
+	o.Logs = nil
+	o.Warnings = nil
+	o.Alarms = nil
+	o.Queued = false
+	o.Forget = false
+	o.text = o.text[:0]
 }
 
 // addToView adds addresses to c.View, the list of initial members, and sorts it. It does not modify the original slice.

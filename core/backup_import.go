@@ -196,7 +196,8 @@ func (i *backupImporter) restore(record *Record, id, r *codec.Reader) {
 		i.queue.add(id.Fixed64(), i.queuedForm(record))
 		return
 	}
-	i.inProgress, i.total = true, r.Uint()
+	i.inProgress = true
+	i.total = r.Uint()
 	i.snapshot = r.Remaining() > 0 && r.Bool()
 	if i.snapshot && r.Remaining() > 0 {
 		i.part = view.ReadBackupPart(r)

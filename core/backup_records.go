@@ -25,7 +25,13 @@ func (l *keyLister) addRecords(a *watchResponseBuilder, v *store.Version) bool {
 		if record.ExpiredBy(a.now) {
 			continue
 		}
-		a.part = wire.AppendChange(a.part, &wire.Entry{Key: []byte(record.Key), Value: record.Value, Expires: record.Expires(), Clock: record.Clock(), Dot: record.Dot})
+		a.part = wire.AppendChange(a.part, &wire.Entry{
+			Key:     []byte(record.Key),
+			Value:   record.Value,
+			Expires: record.Expires(),
+			Clock:   record.Clock(),
+			Dot:     record.Dot,
+		})
 		a.count++
 		record.Context.MergeInto(&a.context)
 	}

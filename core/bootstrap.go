@@ -42,7 +42,8 @@ type clusterSeeker struct {
 func (cs *clusterSeeker) startSeekingCluster(earlierVote view.BootstrapProposal) {
 	cs.startedAt = cs.mono
 	self := cs.identity
-	self.Location, self.Restoring = cs.config.Location, cs.imports.inProgress && cs.imports.snapshot
+	self.Location = cs.config.Location
+	self.Restoring = cs.imports.inProgress && cs.imports.snapshot
 	self.Host = cs.config.hostIn(cs.config.MaxRelease)
 	cs.enterStage(stageSeeking)
 	cs.bootstrapper = forming.New(self, cs.config.View, cs.config.ShardCount, earlierVote)
@@ -144,7 +145,8 @@ func (cs *clusterSeeker) missingVolume() (p Problem, ok bool) {
 		return cs.gate.obstacle, cs.mono-cs.gate.since >= cs.config.SuspectAfter
 	case cs.config.ExpectedCluster != 0 && len(cs.discovery.joinTargets) == 0:
 		text := fmt.Sprintf("%s has no data, and no member of the expected cluster %016x responds. Start the nodes with their volumes, "+
-			"or add a running member to VIEW. To bootstrap a new cluster, restart without EXPECT_CLUSTER", cs.identity.Address, cs.config.ExpectedCluster)
+			"or add a running member to VIEW. To bootstrap a new cluster, restart without EXPECT_CLUSTER",
+			cs.identity.Address, cs.config.ExpectedCluster)
 		if cs.unexpected != 0 {
 			text = fmt.Sprintf("%s has no data, and has found only cluster %016x, but EXPECT_CLUSTER is %016x. Correct that setting or VIEW, "+
 				"or start the nodes with their volumes", cs.identity.Address, uint64(cs.unexpected), cs.config.ExpectedCluster)

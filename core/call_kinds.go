@@ -98,7 +98,11 @@ func (c *call) isBlockingWatch() bool {
 // time, here or at an owner, and has had no effect yet. A write that is waiting at an owner may still run there, so the
 // shutdown waits for its reply.
 func (c *call) blocksShutdown() bool {
-	return !c.isFromLocalRestore() && (c.state.precedesRun() || c.state == callAwaitingVotes || c.isBlockingWatch() || c.waitsAtOwner && !c.op.Writes())
+	if c.isFromLocalRestore() {
+		return false
+	}
+	waitsHere := c.state.precedesRun() || c.state == callAwaitingVotes || c.isBlockingWatch()
+	return waitsHere || c.waitsAtOwner && !c.op.Writes()
 }
 
 // addDependencies adds the writes in context to the causal dependencies of the request c.

@@ -12,7 +12,12 @@ import (
 // handleClientRequest handles a request from a local client.
 func (m *Machine) handleClientRequest(r *Request) {
 	c := m.responder.newCall()
-	c.op, c.key, c.value, c.ttl, c.request, c.copies = r.Op, r.Key, r.Value, r.TTL, r.ID, r.Copies
+	c.op = r.Op
+	c.key = r.Key
+	c.value = r.Value
+	c.ttl = r.TTL
+	c.request = r.ID
+	c.copies = r.Copies
 	c.condition = r.If
 	c.mode = modeOf(r.Op, r.If.Asked)
 	if status, reason := m.seeker.notServingStatus(); status != 0 {
@@ -82,7 +87,8 @@ func (m *Machine) respondToClusterQuery(c *call, id shard.ID) {
 	case wire.OpProgress:
 		response.Progress = m.transfers.reshardStatus()
 	case wire.OpNodeShard:
-		if response.Shard = members[m.configuration.MemberAt(m.identity.Address)].Shard; response.Shard == 0 {
+		response.Shard = members[m.configuration.MemberAt(m.identity.Address)].Shard
+		if response.Shard == 0 {
 			response.Status = wire.StatusNoShard
 		}
 	case wire.OpShardMembers, wire.OpKeyCount:
@@ -95,9 +101,12 @@ func (m *Machine) respondToClusterQuery(c *call, id shard.ID) {
 				response.Members = append(response.Members, members[i].Address)
 			}
 		case asked == m.servedShard:
-			response.Count, response.After = m.store.LiveKeyCountIn(&asked.Slots), m.latestPosition()
+			response.Count = m.store.LiveKeyCountIn(&asked.Slots)
+			response.After = m.latestPosition()
 		default:
-			c.shard, c.key, c.value = id, "", nil
+			c.shard = id
+			c.key = ""
+			c.value = nil
 			m.forwarding.forwardToOwner(c)
 			return
 		}

@@ -16,7 +16,8 @@ const maxDurationMillis = int64(math.MaxInt64 / time.Millisecond)
 // alarmIfLocalClockWrong raises an alarm, once, when the local clock is wrong.
 func (c *clockTracker) alarmIfLocalClockWrong() {
 	wasReported := c.reported
-	if c.reported = c.isLocalClockWrong(); !c.reported || wasReported {
+	c.reported = c.isLocalClockWrong()
+	if !c.reported || wasReported {
 		return
 	}
 	off, which := time.Duration(c.local-c.inUse)*time.Millisecond, "ahead of"
@@ -57,7 +58,8 @@ func (c *clockTracker) observeWriteTimestamp(v *store.Version) {
 // observeTimestamp is like observeWriteTimestamp, for a timestamp that author has assigned.
 func (c *clockTracker) observeTimestamp(t hlc.Time, author view.IncarnationID) {
 	before := c.hybridClockLead()
-	if c.clock.Observe(t); before < maxClockLead && c.hybridClockLead() >= maxClockLead {
+	c.clock.Observe(t)
+	if before < maxClockLead && c.hybridClockLead() >= maxClockLead {
 		c.leadBy = author
 	}
 }

@@ -40,7 +40,8 @@ func (r *clockReadings) add(reading timeBounds) {
 // than half have not passed. If most clocks are right, each such group includes a right one. So does exactly half of the
 // clocks, which is used if there are no more readings, unless it is a single clock. ok is false if there are fewer.
 func (r *clockReadings) majority(total int) (b timeBounds, ok bool) {
-	count, needed := len(r.earliest), total/2+1
+	count := len(r.earliest)
+	needed := total/2 + 1
 	if 2*count == total && count > 1 {
 		needed = count
 	}

@@ -191,7 +191,8 @@ func (q *commandQueue) evaluateWaiting() {
 
 // fill makes one pass over the waiting commands, and evaluates those whose barrier is complete.
 func (q *commandQueue) fill(batch shardlog.Batch) {
-	q.unblocked, q.deferred = false, false
+	q.unblocked = false
+	q.deferred = false
 	clear(q.awaited)
 	clear(q.reserved)
 	isEarly := batch.IsEarly()
@@ -290,7 +291,8 @@ func (q *commandQueue) submitCommand(c *call) {
 	}
 	q.out.Queued = q.isLeading()
 	wait := q.config.commandTimeout()
-	if c = q.responder.suspendCall(c, callAwaitingVotes, wait, q.config.HeartbeatInterval/4); c != nil {
+	c = q.responder.suspendCall(c, callAwaitingVotes, wait, q.config.HeartbeatInterval/4)
+	if c != nil {
 		c.deadline = min(c.maxDeadline, q.mono+wait)
 		q.waiting.deciding.add(c)
 	}

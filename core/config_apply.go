@@ -15,7 +15,8 @@ import (
 // adoptConfiguration makes next the current configuration. It recomputes all derived state in the same step, so that no
 // component ever acts on an older configuration.
 func (m *Machine) adoptConfiguration(next *view.Configuration) {
-	old, isMember := m.configuration, next.MemberOf(m.identity.Life) >= 0
+	old := m.configuration
+	isMember := next.MemberOf(m.identity.Life) >= 0
 	if !isMember && (m.mayRejoin(next) || m.seeker.returnsAsSpare(next)) {
 		m.restartAsNewIncarnation(next)
 		return
@@ -153,7 +154,8 @@ func (m *Machine) updateHeldSlots(old *view.Configuration) {
 		}
 	}
 	m.updateActiveSlots()
-	had, complete := m.store.Applied().Slots(), m.complete
+	had := m.store.Applied().Slots()
+	complete := m.complete
 	if surplus := had.Minus(&kept); !surplus.IsEmpty() {
 		m.probe(ProbeSlotsDropped)
 		m.dropSlots(&surplus)

@@ -67,7 +67,8 @@ func (l *configLog) open(initial []view.InitialMember, records []consensus.Recor
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
-	l.Log, l.committed = log, nil
+	l.Log = log
+	l.committed = nil
 	return nil
 }
 

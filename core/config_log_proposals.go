@@ -102,7 +102,8 @@ func (l *configLog) owesLeavingReport(member int) bool {
 // reportLocation proposes this node's region, zone and host to the configuration log, if the configuration has others.
 func (l *configLog) reportLocation() {
 	if l.configuration.Enables(release.Locations) && !l.isLocationReported() {
-		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location, Host: l.config.hostIn(l.configuration.MinRelease)})
+		host := l.config.hostIn(l.configuration.MinRelease)
+		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location, Host: host})
 	}
 }
 

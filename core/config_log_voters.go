@@ -16,7 +16,8 @@ func (l *configLog) reconcileVoters() {
 	if !l.IsLeader() || l.hasPendingEviction() {
 		return
 	}
-	members, bySeniority := l.configuration.Members, func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) }
+	members := l.configuration.Members
+	bySeniority := func(a, b view.Member) int { return cmp.Compare(a.Joined, b.Joined) }
 	if !slices.IsSortedFunc(members, bySeniority) {
 		members = slices.SortedStableFunc(slices.Values(members), bySeniority)
 	}

@@ -62,10 +62,12 @@ func (d *contests) queuesLoser(c *call, met causal.Dot) bool {
 			return false
 		}
 		k = &contest{key: c.key}
-		d.all, d.byKey[c.key] = append(d.all, k), k
+		d.all = append(d.all, k)
+		d.byKey[c.key] = k
 	}
 	if k.met != met {
-		k.met, k.lost = met, min(k.lost+1, d.config.Limits.Contended)
+		k.met = met
+		k.lost = min(k.lost+1, d.config.Limits.Contended)
 	} else if k.turn == turnGiven && d.queue(c, k) {
 		return true
 	}

@@ -53,7 +53,8 @@ func (ld *lossDetector) detectLostDependency(known causal.Dot) bool {
 	text := fmt.Sprintf("The disk of %s is outdated: a client has seen its write %v, which it no longer has. The node keeps its data, "+
 		"and serves nothing. Restart it with its latest volume, or stop all nodes and run kvnode recover", ld.identity.Address, known)
 	if len(ld.sources) > 0 {
-		text += fmt.Sprintf(". It copies its shard once a sibling has more data, or if you restart it with ACCEPT_DATA_LOSS=%016x", uint64(ld.identity.Life))
+		text += fmt.Sprintf(". It copies its shard once a sibling has more data, or if you restart it with ACCEPT_DATA_LOSS=%016x",
+			uint64(ld.identity.Life))
 	}
 	ld.quarantineData(ProblemVolumeOutdated, text)
 	ld.rejectParkedCalls()

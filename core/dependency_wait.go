@@ -53,7 +53,8 @@ func (rt *callRouter) parkForDependency(c *call, missing causal.Dot) {
 	if again {
 		rt.probe(ProbeParkedTwice)
 	}
-	if c = rt.responder.suspendCall(c, callParked, rt.dependencyWaitOf(c), rt.config.RetryInterval); c == nil {
+	c = rt.responder.suspendCall(c, callParked, rt.dependencyWaitOf(c), rt.config.RetryInterval)
+	if c == nil {
 		return
 	}
 	rt.waiting.indexByMissingWrite(c, missing)

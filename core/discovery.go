@@ -272,7 +272,8 @@ func (d *peerDiscovery) wrongClusterMessage() string {
 	if len(d.foreignPeers) == 0 || d.reached || len(d.configuration.Members) == 1 || d.config.ExpectedCluster != 0 {
 		return ""
 	}
-	claimed, inView := false, 0
+	claimed := false
+	inView := 0
 	for i := range d.foreignPeers {
 		claimed = claimed || d.foreignPeers[i].listsOurAddress
 		if slices.Contains(d.config.View, d.foreignPeers[i].address) {

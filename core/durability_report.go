@@ -131,7 +131,8 @@ func (c *tombstoneCollector) resultForLowMemory() callResult {
 	if c.lowDisk {
 		return c.resultForLowDisk(c.self)
 	}
-	reason := c.describeOutOfSpace(c.self) + "; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
+	reason := c.describeOutOfSpace(c.self) +
+		"; nothing was written. Reading and deleting go on: delete keys, or give the nodes of the shard more memory"
 	if c.config.StoreBytes > 0 {
 		reason += ". Keys, sets, counters, top-level arrays and small values must fit in memory"
 	}

@@ -14,8 +14,7 @@ import (
 // expiryClock decides which expiry times have passed.
 type expiryClock struct {
 	*replicaState
-	clocks  *clockTracker
-	notices *noticeExchange
+	clocks *clockTracker
 }
 
 // expiresByTimestamps reports whether the cluster has yet to be upgraded to release 0.7.0. Earlier releases have no

@@ -36,7 +36,8 @@ func (fd *failureDetector) markHeardFrom(from int, message *wire.Message) {
 	}
 	_, isHeartbeat := message.Body.(*wire.Heartbeat)
 	if _, isReply := message.Body.(*wire.Reply); !isHeartbeat && fd.isDistant(from) {
-		if isHeartbeat = isReply; !isReply {
+		isHeartbeat = isReply
+		if !isReply {
 			fd.checkDistantMember(from, message)
 			return
 		}

@@ -64,7 +64,8 @@ func (fw *callForwarder) forwardToMember(c *call, target int, final bool) {
 	if c.op.Writes() && fw.configuration.Enables(release.ForwardRetries) {
 		retryAfter = fw.resendInterval()
 	}
-	if c = fw.responder.suspendCall(c, callForwarded, fw.config.ForwardTimeout, retryAfter); c != nil {
+	c = fw.responder.suspendCall(c, callForwarded, fw.config.ForwardTimeout, retryAfter)
+	if c != nil {
 		fw.sendForward(c, target, final)
 	}
 }
@@ -80,9 +81,11 @@ func (fw *callForwarder) resendInterval() time.Duration {
 func (fw *callForwarder) sendForward(c *call, target int, final bool) {
 	counter, after := fw.counters.allocateForForward(c.op)
 	fw.waiting.addForward(c, forwardAttempt{counter: counter, target: fw.incarnationOf(target)})
-	origin, client := uint64(c.request), view.IncarnationID(0)
+	origin := uint64(c.request)
+	client := view.IncarnationID(0)
 	if c.isForwardedByMember() {
-		origin, client = c.origin, cmp.Or(c.client, c.forwarder)
+		origin = c.origin
+		client = cmp.Or(c.client, c.forwarder)
 	}
 	if c.isForwardedByMember() && c.op.Writes() { // persist first, or a duplicate could be forwarded or rejected after a crash
 		after = fw.dedup.persistAccepted(c.forwarder, c.counter)
@@ -90,12 +93,25 @@ func (fw *callForwarder) sendForward(c *call, target int, final bool) {
 	if c.isInternal() { // its context may name local writes that are not durable yet
 		after = max(after, c.after)
 	}
-	c.after, c.forward = after, &wire.Forward{
-		Counter: counter, Request: origin, Final: final, Op: c.op, Key: c.key, Value: c.value, Shard: c.shard, Context: c.context, Time: c.importTime, TTL: c.ttl,
-		Sent: fw.notices.sendTimeForForwardedWrite(c, target), If: c.forwardedCondition(), Client: client,
+	c.after = after
+	c.forward = &wire.Forward{
+		Counter: counter,
+		Request: origin,
+		Final:   final,
+		Op:      c.op,
+		Key:     c.key,
+		Value:   c.value,
+		Shard:   c.shard,
+		Context: c.context,
+		Time:    c.importTime,
+		TTL:     c.ttl,
+		Sent:    fw.notices.sendTimeForForwardedWrite(c, target),
+		If:      c.forwardedCondition(),
+		Client:  client,
 	}
 	if c.step != nil {
-		c.forward.Value, c.lateAt = c.step.Encode(), fw.whenLate(c.forward)
+		c.forward.Value = c.step.Encode()
+		c.lateAt = fw.whenLate(c.forward)
 	}
 	fw.peers[target].await()
 	fw.sendToMember(target, after, c.forward)
@@ -111,7 +127,8 @@ func (fw *callForwarder) resendForwardedWrite(c *call) {
 	if fw.configuration.Enables(release.ForwardRetries) {
 		fw.waiting.reschedule(c, fw.mono+fw.resendInterval()+time.Duration(len(c.forward.Value))*fw.config.Limits.ResendPerByte)
 	}
-	if target := fw.configuration.MemberOf(c.lastForwardTarget()); target >= 0 && fw.detector.Up(target) && fw.catchUp.isWriteDelayAfterPauseOver() {
+	target := fw.configuration.MemberOf(c.lastForwardTarget())
+	if target >= 0 && fw.detector.Up(target) && fw.catchUp.isWriteDelayAfterPauseOver() {
 		fw.sendToMember(target, c.after, c.forward)
 	}
 }
@@ -244,7 +261,8 @@ func (fw *callForwarder) forwardsToArbiter(c *call) bool {
 			return true
 		}
 	}
-	fw.responder.respond(c, callResult{status: wire.StatusBusy, reason: "The replica that decides the transaction is unavailable" + nothingWritten})
+	reason := "The replica that decides the transaction is unavailable" + nothingWritten
+	fw.responder.respond(c, callResult{status: wire.StatusBusy, reason: reason})
 	return true
 }
 
@@ -266,12 +284,15 @@ func (fw *callForwarder) forwardsToLeader(c *call) bool {
 		fw.responder.respond(c, callResult{status: wire.StatusMoved})
 	case leader != 0:
 		fw.probe(ProbeConditionHandedOn)
-		isFromOtherShard := c.isForwardedByMember() && fw.configuration.MemberOf(c.forwarder) >= 0 && !slices.Contains(l.Voters, c.forwarder)
+		isFromMember := c.isForwardedByMember() && fw.configuration.MemberOf(c.forwarder) >= 0
+		isFromOtherShard := isFromMember && !slices.Contains(l.Voters, c.forwarder)
 		if isFromOtherShard && fw.configuration.Enables(release.LeaderHints) {
 			l.NameLeader(c.forwarder)
 		}
 		fw.forwardToMember(c, fw.configuration.MemberOf(leader), true)
-	case !defers && (c.isForwardedByMember() || l.IsCandidate() || l.PreferredCandidate() == fw.identity.Life) || !fw.logs.IsQuorumAvailable(l.ShardLog):
+	case !defers && (c.isForwardedByMember() || l.IsCandidate() || l.PreferredCandidate() == fw.identity.Life):
+		return false
+	case !fw.logs.IsQuorumAvailable(l.ShardLog):
 		return false
 	default:
 		fw.forwardToMember(c, fw.configuration.MemberOf(l.PreferredCandidate()), false)

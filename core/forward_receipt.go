@@ -33,8 +33,22 @@ func (rt *callRouter) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	}
 	c := rt.responder.newCall()
 	*c = call{
-		op: f.Op, key: f.Key, value: f.Value, ttl: f.TTL, context: f.Context, importTime: f.Time, shard: f.Shard, epoch: epoch,
-		forwarder: life, counter: f.Counter, origin: f.Request, noWait: f.Final, sent: f.Sent, condition: f.If, client: f.Client, waitState: notWaiting(),
+		op:         f.Op,
+		key:        f.Key,
+		value:      f.Value,
+		ttl:        f.TTL,
+		context:    f.Context,
+		importTime: f.Time,
+		shard:      f.Shard,
+		epoch:      epoch,
+		forwarder:  life,
+		counter:    f.Counter,
+		origin:     f.Request,
+		noWait:     f.Final,
+		sent:       f.Sent,
+		condition:  f.If,
+		client:     f.Client,
+		waitState:  notWaiting(),
 	}
 	c.mode = modeOf(f.Op, f.If.Asked)
 	var err error
@@ -56,7 +70,8 @@ func (rt *callRouter) receiveForward(from int, epoch uint64, f *wire.Forward) {
 	case f.Op == wire.OpList:
 		rt.routeCall(c)
 	case rt.servedShard != nil && rt.servedShard.ID == f.Shard:
-		rt.responder.respond(c, callResult{status: wire.StatusAnswered, count: rt.store.LiveKeyCountIn(&rt.servedShard.Slots), after: rt.latestPosition()})
+		count := rt.store.LiveKeyCountIn(&rt.servedShard.Slots)
+		rt.responder.respond(c, callResult{status: wire.StatusAnswered, count: count, after: rt.latestPosition()})
 	default:
 		rt.responder.respond(c, callResult{status: wire.StatusMoved})
 	}
@@ -74,7 +89,8 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case reply.Status == wire.StatusWaiting && c.state.precedesRun(): // the call also waits here, with its own deadline
 	case reply.Status == wire.StatusWaiting:
 		c.deadline = min(rt.mono+rt.config.DependencyWait+rt.config.ForwardTimeout, c.maxDeadline)
-		if !c.isWritingCommand() || !rt.configuration.Enables(release.ForwardRetries) { // a command is still resent, in case its reply is lost
+		// A command is still resent, in case its reply is lost.
+		if !c.isWritingCommand() || !rt.configuration.Enables(release.ForwardRetries) {
 			rt.waiting.reschedule(c, c.deadline)
 		}
 		c.waitsAtOwner = true

@@ -21,7 +21,9 @@ func (pl *placement) rebuildMonitor() {
 	members := make([]health.Member, len(pl.configuration.Members))
 	for i := range members {
 		members[i] = health.Member{
-			Life: pl.incarnationOf(i), Neighbor: !pl.isDistant(i), Sibling: pl.servedShard != nil && slices.Contains(pl.servedShard.Serving, i),
+			Life:     pl.incarnationOf(i),
+			Neighbor: !pl.isDistant(i),
+			Sibling:  pl.servedShard != nil && slices.Contains(pl.servedShard.Serving, i),
 		}
 	}
 	config := health.Config{HeartbeatInterval: pl.config.HeartbeatInterval, SuspectAfter: pl.config.SuspectAfter}

@@ -23,7 +23,8 @@ func (m *Machine) sendHeartbeats() {
 		}
 		return
 	}
-	if m.announcer.markHealthAnnounced(); m.isSparse() {
+	m.announcer.markHealthAnnounced()
+	if m.isSparse() {
 		m.failures.sendSparseHeartbeats()
 	} else {
 		m.broadcast(m.announcer.currentHeartbeat())
@@ -94,7 +95,8 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	if m.losses.detectDataLoss(heartbeat.Have) || m.hasAllWritesOf(p.lastHave) {
 		return
 	}
-	if missing, slot, ok := m.findMissingPeerWriteIn(new(m.transfers.repairableSlots()), p.lastHave); ok && p.have.At(slot).Covers(missing) {
+	missing, slot, ok := m.findMissingPeerWriteIn(new(m.transfers.repairableSlots()), p.lastHave)
+	if ok && p.have.At(slot).Covers(missing) {
 		m.transfers.startRepair(missing, slot, from)
 	}
 }

@@ -42,8 +42,11 @@ func (cs *clusterSeeker) validateRestoredState() error {
 		// the old vote while this node casts a new one.
 		addresses := make([]string, len(cs.restoredVote.Founders))
 		for i, f := range cs.restoredVote.Founders {
-			if addresses[i] = f.Address; f.Life == own.Life {
-				own.Location, own.Restoring = f.Location, f.Restoring // its vote fixes these until the bootstrap
+			addresses[i] = f.Address
+			if f.Life == own.Life {
+				// Its vote fixes these until the bootstrap.
+				own.Location = f.Location
+				own.Restoring = f.Restoring
 				own.Host = f.Host
 			}
 		}

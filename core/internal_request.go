@@ -154,13 +154,15 @@ func (tr *taskRunner) send(q internalRequest, after Position, limit time.Duratio
 	}
 	c.maxDeadline = limit
 	if q.step != nil && q.step.Kind != hidden.Read {
-		c.op, c.value = wire.OpStep, q.step.Change.Value // counts toward the waiting limit; a forward carries the whole step
+		c.op = wire.OpStep
+		c.value = q.step.Change.Value // counts toward the waiting limit; a forward carries the whole step
 	}
 	c.mode = modeOf(c.op, q.decided)
 	if q.decided && q.step.Kind == hidden.Apply {
 		c.condition = q.step.Change.If // so that it can be queued if the key is contended
 	}
-	if tr.callbacks[c.request] = then; tr.abandoned {
+	tr.callbacks[c.request] = then
+	if tr.abandoned {
 		tr.deliverResult(&c, callResult{status: wire.StatusRefused, reason: tr.refusal})
 	} else {
 		tr.submit(c)

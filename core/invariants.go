@@ -36,9 +36,18 @@ func (m *Machine) Check() error {
 		return err
 	}
 	return cmp.Or(
-		m.checkPlacement(), m.replication.checkStreams(), m.router.checkParkedCalls(), m.confirmer.checkWaitingWrites(), m.logs.Check(), m.contests.check(),
-		m.lister.checkWaitingWatches(), m.lister.checkExpiryLogReleased(),
-		m.checkLastWriteSeq(), m.collector.checkWatermarkState(), m.checkUnreplicatedSlots(), m.counters.checkNoReuseAfterRestart(),
+		m.checkPlacement(),
+		m.replication.checkStreams(),
+		m.router.checkParkedCalls(),
+		m.confirmer.checkWaitingWrites(),
+		m.logs.Check(),
+		m.contests.check(),
+		m.lister.checkWaitingWatches(),
+		m.lister.checkExpiryLogReleased(),
+		m.checkLastWriteSeq(),
+		m.collector.checkWatermarkState(),
+		m.checkUnreplicatedSlots(),
+		m.counters.checkNoReuseAfterRestart(),
 		m.advertised.checkNotAheadOfAppliedWrites(m.store.Applied(), m.position, m.durable, m.isRetired),
 	)
 }
@@ -62,7 +71,8 @@ func (m *Machine) CheckRestored(next *Machine) error {
 	here, there := &m.collector.watermark, &next.collector.watermark
 	switch {
 	case m.identity != next.identity:
-		return fmt.Errorf("restart changes the node's identity from incarnation %s at address %s to incarnation %s at address %s", m.identity.Life, m.identity.Address, next.identity.Life, next.identity.Address)
+		return fmt.Errorf("restart changes the node's identity from incarnation %s at address %s to incarnation %s at address %s",
+			m.identity.Life, m.identity.Address, next.identity.Life, next.identity.Address)
 	case m.schema != next.schema:
 		return fmt.Errorf("restart changes the record format from %d to %d", m.schema, next.schema)
 	case m.clock.Highest() != next.clock.Highest():
@@ -73,16 +83,25 @@ func (m *Machine) CheckRestored(next *Machine) error {
 		return fmt.Errorf("restart changes the set of completely copied slots (%d before, %d after)", m.complete.Len(), next.complete.Len())
 	case !m.persistedCoverage().Equal(next.store.Applied()):
 		return fmt.Errorf("restart changes the version vector of applied writes from %v to %v", m.persistedCoverage(), next.store.Applied())
-	case here.Epoch != there.Epoch || here.Clock != there.Clock || !bytes.Equal(causal.AppendContext(nil, *here), causal.AppendContext(nil, *there)):
+	case here.Epoch != there.Epoch || here.Clock != there.Clock ||
+		!bytes.Equal(causal.AppendContext(nil, *here), causal.AppendContext(nil, *there)):
 		return fmt.Errorf("restart changes the tombstone collection watermark from %s to %s", here.Clock, there.Clock)
 	case m.collector.expiredUpTo > next.collector.expiredUpTo:
-		return fmt.Errorf("restart lowers the time up to which expired keys may have been dropped from %s to %s", m.collector.expiredUpTo, next.collector.expiredUpTo)
+		return fmt.Errorf("restart lowers the time up to which expired keys may have been dropped from %s to %s",
+			m.collector.expiredUpTo, next.collector.expiredUpTo)
 	case m.promises.saved != next.promises.saved || m.promises.upTo > next.promises.upTo:
 		return fmt.Errorf("restart changes the bound on promises from %+v to %+v", m.promises, next.promises)
 	case m.counters.reserved != next.counters.last:
-		return fmt.Errorf("counters for forwarded requests are reserved up to %d, but a restart continues after %d", m.counters.reserved, next.counters.last)
+		return fmt.Errorf("counters for forwarded requests are reserved up to %d, but a restart continues after %d",
+			m.counters.reserved, next.counters.last)
 	}
-	return cmp.Or(m.checkRestoredVersions(next), m.checkRestoredPlacement(next), m.checkRestoredDedup(next), m.checkRestoredImports(next), m.logs.CheckRestored(next.logs))
+	return cmp.Or(
+		m.checkRestoredVersions(next),
+		m.checkRestoredPlacement(next),
+		m.checkRestoredDedup(next),
+		m.checkRestoredImports(next),
+		m.logs.CheckRestored(next.logs),
+	)
 }
 
 func (m *Machine) checkRestoredVersions(restarted *Machine) (err error) {
@@ -162,7 +181,8 @@ func (rs *replicaState) checkPlacement() error {
 	}
 	again.updateOwnAssignments()
 	again.updateReplicationPeers(has)
-	held, growing := shard.Set{}, again.unsealedLogSlots()
+	held := shard.Set{}
+	growing := again.unsealedLogSlots()
 	for _, a := range again.own {
 		held = held.Union(&a.Slots)
 		if a.Stage != view.Closed {
@@ -173,15 +193,20 @@ func (rs *replicaState) checkPlacement() error {
 	case !bytes.Equal(rs.encoded, view.AppendConfiguration(make([]byte, 0, len(rs.encoded)), rs.configuration)):
 		return errors.New("cached encoding of the configuration is stale")
 	case rs.self != again.self || !slices.Equal(rs.others, again.others) || len(rs.peers) != len(rs.configuration.Members):
-		return fmt.Errorf("cached membership is stale: this node has index %d among %d members, want index %d among %d", rs.self, len(rs.peers), again.self, len(rs.configuration.Members))
+		return fmt.Errorf("cached membership is stale: this node has index %d among %d members, want index %d among %d",
+			rs.self, len(rs.peers), again.self, len(rs.configuration.Members))
 	case !slices.Equal(rs.otherHosts, again.otherHosts):
 		return fmt.Errorf("the cached members at other addresses are %v, want %v", rs.otherHosts, again.otherHosts)
-	case !slices.Equal(rs.own, again.own) || rs.serving != again.serving || rs.servedShard != again.servedShard || rs.replica != again.replica:
-		return fmt.Errorf("this node's cached shard assignments differ from the configuration: its replica id is %d, want %d", rs.replica, again.replica)
+	case !slices.Equal(rs.own, again.own) || rs.serving != again.serving ||
+		rs.servedShard != again.servedShard || rs.replica != again.replica:
+		return fmt.Errorf("this node's cached shard assignments differ from the configuration: its replica id is %d, want %d",
+			rs.replica, again.replica)
 	case has != held:
-		return fmt.Errorf("the slots in the local store differ from those assigned to this node (%d stored, %d assigned)", has.Len(), held.Len())
+		return fmt.Errorf("the slots in the local store differ from those assigned to this node (%d stored, %d assigned)",
+			has.Len(), held.Len())
 	case rs.active != growing:
-		return fmt.Errorf("the cached set of slots that this node serves or copies differs from the configuration (%d slots, want %d)", rs.active.Len(), growing.Len())
+		return fmt.Errorf("the cached set of slots that this node serves or copies differs from the configuration (%d slots, want %d)",
+			rs.active.Len(), growing.Len())
 	case !has.Contains(&rs.complete):
 		return errors.New("some slots are marked as completely copied, but the local store does not hold them")
 	case !slices.Equal(rs.recipients, again.recipients):

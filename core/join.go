@@ -17,7 +17,8 @@ func (m *Machine) handleWelcomeConfiguration(message *wire.Message, welcome *wir
 			// This node was deleted, but the responding member does not know that and is waiting for this node's vote.
 			// Send it the newer configuration, since all other nodes that knew of the deletion may have lost their
 			// disks.
-			m.sendWithClusterHeader(c, welcome.Address, message.From, m.latestPosition(), &wire.Configuration{Encoded: view.AppendConfiguration(nil, c)})
+			newer := &wire.Configuration{Encoded: view.AppendConfiguration(nil, c)}
+			m.sendWithClusterHeader(c, welcome.Address, message.From, m.latestPosition(), newer)
 		} else if m.stage == stageDeleted && message.Epoch >= c.Epoch && m.seeker.returnsAsSpare(c) {
 			m.restartAsNewIncarnation(c)
 		}
@@ -264,7 +265,8 @@ func (m *Machine) bootstrapIfAgreed(proposal view.BootstrapProposal, agreed bool
 	m.adoptConfiguration(view.InitialConfiguration(proposal))
 	m.raft.openEmpty(proposal.Founders)
 	m.log("cluster %016x bootstrapped with %s and %s; this node serves shard %v",
-		uint64(m.configuration.Cluster), formatCount(len(m.configuration.Members), "node"), formatCount(len(m.configuration.Shards), "shard"), m.servedShard.ID)
+		uint64(m.configuration.Cluster), formatCount(len(m.configuration.Members), "node"),
+		formatCount(len(m.configuration.Shards), "shard"), m.servedShard.ID)
 	m.hastenHeartbeat()
 	m.sendHeartbeats()
 }

@@ -121,7 +121,8 @@ func (q *leaseQueue) respondTo(w *leaseWaiter) {
 		effect.Status = wire.StatusNotFound
 	}
 	q.node.responder.respond(w.request, callResult{status: effect.Status, value: apply.EncodeOutcome(&effect, false)})
-	w.request, w.until = nil, q.node.mono+q.node.config.HeartbeatInterval
+	w.request = nil
+	w.until = q.node.mono + q.node.config.HeartbeatInterval
 }
 
 // remove removes the clients for which drop returns true, and responds to their requests.

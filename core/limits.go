@@ -95,7 +95,8 @@ type Limits struct {
 
 // WithDefaults returns l with each zero field replaced by its default.
 func (l Limits) WithDefaults() Limits {
-	ofStore, ofLog := store.Limits{}.WithDefaults(), consensus.Limits{}.WithDefaults()
+	ofStore := store.Limits{}.WithDefaults()
+	ofLog := consensus.Limits{}.WithDefaults()
 	setDefault(&l.Growth, ofStore.Growth)
 	setDefault(&l.Entries, 1024)
 	setDefault(&l.Counters, 1<<12)

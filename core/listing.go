@@ -84,7 +84,8 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 	// keys.
 	scale := max(l.scaleForDistance(c), min(q.Scale, l.config.Limits.PartBytes/l.config.ChunkBytes))
 	part := make([]byte, 0, min(scale*l.config.ChunkBytes, 32*q.Limit)+64)
-	count, after := 0, Position(0)
+	count := 0
+	after := Position(0)
 	if len(l.servedShard.Serving) == 1 { // otherwise another replica has confirmed the watermark's writes, so they are durable
 		after = l.collector.watermarkSavedAt
 	}
@@ -147,7 +148,8 @@ func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causa
 	}
 	observed.Vector = l.configuration.RemoveRetiredReplicas(observed.Vector, observed.Epoch)
 	r.status = wire.StatusAnswered
-	r.context, r.merged = causal.Pack(observed), true
+	r.context = causal.Pack(observed)
+	r.merged = true
 	if r.have == nil {
 		r.have = causal.AppendVector(nil, l.shardVector())
 	}

@@ -108,10 +108,12 @@ func (l *keyLister) watchedKeysWithIntents(q *wire.Listing) (keys []string) {
 // whose decision was made without a log, and may have expired and been collected.
 func (l *keyLister) decisions(c *call, q *wire.Listing) {
 	var part []byte
-	after, needs := Position(0), causal.Context{Vector: l.spare[:0]}
+	after := Position(0)
+	needs := causal.Context{Vector: l.spare[:0]}
 	for _, key := range q.Keys {
 		d, v, position := l.decisionAt(key)
-		if after = max(after, position); v == nil {
+		after = max(after, position)
+		if v == nil {
 			needs.Merge(l.finishedIn(key))
 		} else if d.Final && d.Verdict == hidden.Committed {
 			commit := hidden.Decision{Verdict: d.Verdict, Attempt: d.Attempt, Context: d.Context}

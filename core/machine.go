@@ -133,7 +133,8 @@ func (m *Machine) Step(input Input, output *Output) {
 	m.persistQuarantine()
 	m.markStepped()
 	m.advancePosition()
-	output.Position, output.Lagging = m.position, m.lag.lasting && m.configuration != nil
+	output.Position = m.position
+	output.Lagging = m.lag.lasting && m.configuration != nil
 	output.WakeAt = max(m.nextWakeTime(), Immediately)
 	m.catchUp.expectStepAt(output.WakeAt)
 }

@@ -47,7 +47,8 @@ func logNeeding(c *view.Configuration, voter view.IncarnationID, hasData func(vi
 		if log.Dead || !slices.Contains(log.Voters, voter) {
 			continue
 		}
-		voters, survivors := len(log.Voters), 0
+		voters := len(log.Voters)
+		survivors := 0
 		for _, id := range log.Voters {
 			if survives(id) {
 				survivors++
@@ -192,7 +193,8 @@ func (s volumeSurvey) describe(log *view.ShardLog) string {
 	if s.lacksMostVoters() {
 		return text + "Otherwise too many have lost their data: stop all nodes and run kvnode recover"
 	}
-	return text + "To give up the writes that only the missing volumes hold, restart their nodes with ACCEPT_DATA_LOSS=" + strings.Join(ids, ",")
+	return text + "To give up the writes that only the missing volumes hold, restart their nodes with ACCEPT_DATA_LOSS=" +
+		strings.Join(ids, ",")
 }
 
 // The gate of a joining node judges one configuration, and its request may arrive after others have ended more voters.
@@ -203,7 +205,8 @@ func (l *configLog) mayReplace(former view.IncarnationID, epoch uint64) bool {
 	if !l.IsLeader() || l.committed == nil || !l.config.checksVolumes() {
 		return true
 	}
-	c, status := l.committed, l.Status()
+	c := l.committed
+	status := l.Status()
 	for index := status.Applied + 1; index <= status.Last; index++ {
 		data, _ := l.Entry(index)
 		r := codec.NewReader(data)

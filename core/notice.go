@@ -53,9 +53,14 @@ func (nx *noticeExchange) announceShutdown() {
 // clock. The notice carries the local wall clock uncorrected, since the receiver counts each member's own clock.
 func (nx *noticeExchange) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
 	notice := &wire.Notice{
-		Wall: uint64(max(0, nx.clocks.local+nx.mono.Milliseconds())), Stamp: nx.currentClockStamp(), Sent: peerTime, Asked: wantReply, Stopping: nx.stopping,
-		Parted: nx.peers[member].stopping && !nx.needsStoppingMember(member),
-		Serial: nx.nextSerial(), SeenBoot: nx.peers[member].boot,
+		Wall:     uint64(max(0, nx.clocks.local+nx.mono.Milliseconds())),
+		Stamp:    nx.currentClockStamp(),
+		Sent:     peerTime,
+		Asked:    wantReply,
+		Stopping: nx.stopping,
+		Parted:   nx.peers[member].stopping && !nx.needsStoppingMember(member),
+		Serial:   nx.nextSerial(),
+		SeenBoot: nx.peers[member].boot,
 	}
 	if nx.configuration.Enables(release.SeenForwards) {
 		notice.SeenForward = nx.dedup.highestAccepted(nx.incarnationOf(member))

@@ -18,7 +18,8 @@ func (cu *catchUpTracker) detectPause(wall int64) (paused, wasAway bool) {
 	if cu.monitor != nil {
 		cu.monitor.Resume(cu.mono)
 	}
-	if wasAway = max(late, gap) > cu.config.SuspectAfter && cu.configuration != nil; wasAway {
+	wasAway = max(late, gap) > cu.config.SuspectAfter && cu.configuration != nil
+	if wasAway {
 		cu.resumedAt = cu.serial.Counter
 		for i := range cu.peers {
 			cu.peers[i].markReportStale()

@@ -73,10 +73,14 @@ func (pl *placement) canPeerAcceptWrites(member int) bool {
 // serves.
 func (pl *placement) updateOwnAssignments() {
 	pl.own = pl.configuration.AssignmentsOf(pl.identity.Life)
-	pl.serving, pl.servedShard, pl.replica = nil, nil, 0
+	pl.serving = nil
+	pl.servedShard = nil
+	pl.replica = 0
 	for _, a := range pl.own {
 		if a.Stage == view.Serving || a.Stage == view.Interim {
-			pl.serving, pl.servedShard, pl.replica = a, pl.configuration.Shard(a.Shard), a.Replica
+			pl.serving = a
+			pl.servedShard = pl.configuration.Shard(a.Shard)
+			pl.replica = a.Replica
 		}
 	}
 }
@@ -103,7 +107,9 @@ func (pl *placement) unsealedLogSlots() (slots shard.Set) {
 
 // updateReplicationPeers recomputes which other members are replicas of some of this node's slots.
 func (pl *placement) updateReplicationPeers(held shard.Set) {
-	pl.others, pl.recipients, pl.sources = pl.others[:0], pl.recipients[:0], pl.sources[:0]
+	pl.others = pl.others[:0]
+	pl.recipients = pl.recipients[:0]
+	pl.sources = pl.sources[:0]
 	pl.otherHosts = pl.otherHosts[:0]
 	for i := range pl.configuration.Members {
 		life := pl.incarnationOf(i)
@@ -118,7 +124,8 @@ func (pl *placement) updateReplicationPeers(held shard.Set) {
 		if !isStandIn {
 			pl.otherHosts = append(pl.otherHosts, i)
 		}
-		source, listener := siblingReplica{member: i}, siblingReplica{member: i}
+		source := siblingReplica{member: i}
+		listener := siblingReplica{member: i}
 		for k := range pl.configuration.Assignments {
 			a := &pl.configuration.Assignments[k]
 			if a.Life != life {
@@ -155,7 +162,8 @@ func (pl *placement) rebuildPeers(old *view.Configuration) {
 		if old == nil || members[i].Life == 0 {
 			continue
 		}
-		if before[i] = old.MemberOf(members[i].Life); before[i] >= 0 {
+		before[i] = old.MemberOf(members[i].Life)
+		if before[i] >= 0 {
 			peers[i] = pl.peers[before[i]]
 			if old.Epoch != pl.configuration.Epoch {
 				peers[i].beginEpoch()
@@ -185,7 +193,12 @@ func (pl *placement) fillAndSendMessage(m *wire.Message, member int, route *wire
 	if to.Address == pl.identity.Address && member != pl.self {
 		return // a member and its stand-in never run at the same time
 	}
-	m.Cluster, m.Epoch, m.From, m.To, m.Body, m.Route = pl.configuration.Cluster, pl.configuration.Epoch, pl.identity.Life, to.Life, body, route
+	m.Cluster = pl.configuration.Cluster
+	m.Epoch = pl.configuration.Epoch
+	m.From = pl.identity.Life
+	m.To = to.Life
+	m.Body = body
+	m.Route = route
 	if route != nil {
 		to = &pl.configuration.Members[pl.configuration.MemberOf(route.Via[0])]
 	}

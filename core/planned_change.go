@@ -112,7 +112,8 @@ func (ad *adminHandler) respondToPreview(req *adminRequest) bool {
 		return false
 	}
 	req.due = ad.mono + ad.config.HeartbeatInterval/4
-	seen, isOver := ad.replacer.observe(ad.replacer.overdue()), true
+	seen := ad.replacer.observe(ad.replacer.overdue())
+	isOver := true
 	if isReconfiguration(req.change) || req.change.Kind == view.ChangeShardCount && ad.configuration.ReplicaCount > 0 {
 		seen, isOver = ad.checkLiveness(req)
 	}

@@ -123,11 +123,14 @@ func (t *problemTracker) look() {
 		p := &t.open[i]
 		for j := range before {
 			if b := &before[j]; b.problemSubject == p.problemSubject {
-				p.confirmAt, p.warned, b.warned = b.confirmAt, b.warned, nil
+				p.confirmAt = b.confirmAt
+				p.warned = b.warned
+				b.warned = nil
 				break
 			}
 		}
-		if isNews := len(p.warned) == 0 || p.kind != ProblemLossyLink && !slices.Contains(p.warned, p.kind); isNews && t.mono >= p.confirmAt {
+		isNews := len(p.warned) == 0 || p.kind != ProblemLossyLink && !slices.Contains(p.warned, p.kind)
+		if isNews && t.mono >= p.confirmAt {
 			p.warned = append(p.warned, p.kind)
 			t.out.Warnings = append(t.out.Warnings, p.describe())
 		}
@@ -149,7 +152,8 @@ func (t *problemTracker) findProblemsOfMembers() {
 	}
 	for member := range t.configuration.Members {
 		if t.monitor.HasSlowDisk(member) {
-			address, latency := t.addressOf(member), t.monitor.Report(member).SyncLatency
+			address := t.addressOf(member)
+			latency := t.monitor.Report(member).SyncLatency
 			t.add(problemSubject{what: "the disk of ", member: address}, ProblemSlowDisk, t.config.HeartbeatInterval, func() string {
 				operations := "syncs"
 				if t.values.IsActive() {
@@ -199,16 +203,19 @@ func (t *problemTracker) findProblemsOfShards() {
 		t.add(problemSubject{what: "the volumes of shard ", shard: p.Shard}, p.Kind, 0, func() string { return p.Text })
 	}
 	if l := t.logs.Open(); l != nil && !t.logs.IsQuorumAvailable(l.ShardLog) {
-		id, unavailable := l.Shard, t.unavailableVoters(l.ShardLog)
+		id := l.Shard
+		unavailable := t.unavailableVoters(l.ShardLog)
 		t.add(problemSubject{what: "the quorum of shard ", shard: id}, ProblemNoQuorum, t.config.HeartbeatInterval, func() string {
-			return fmt.Sprintf("%s has no quorum of shard %s, and serves only plain requests for it; unavailable: %s", t.config.Address, id, unavailable)
+			return fmt.Sprintf("%s has no quorum of shard %s, and serves only plain requests for it; unavailable: %s",
+				t.config.Address, id, unavailable)
 		})
 	}
 	t.failing = slices.DeleteFunc(t.failing, func(f failingShard) bool { return t.mono-f.last > 2*t.config.ForwardTimeout })
 	for _, f := range t.failing {
 		if span := f.last - f.first; span >= t.config.SuspectAfter {
 			t.add(problemSubject{what: "the commands of shard ", shard: f.id}, ProblemFailingCommands, 0, func() string {
-				return fmt.Sprintf("the last %d commands for shard %s have failed at %s, over %v", f.count, f.id, t.config.Address, span.Round(time.Second))
+				return fmt.Sprintf("the last %d commands for shard %s have failed at %s, over %v",
+					f.count, f.id, t.config.Address, span.Round(time.Second))
 			})
 		}
 	}
@@ -252,7 +259,8 @@ const (
 
 // findProblemsOfReplacements adds the planner's obstacles, at the leader of the configuration log.
 func (t *problemTracker) findProblemsOfReplacements() {
-	r, patience := t.replacer, t.config.SuspectAfter+t.config.HeartbeatInterval // longer than a poll
+	r := t.replacer
+	patience := t.config.SuspectAfter + t.config.HeartbeatInterval // longer than a poll
 	if !r.isInCharge() {
 		return
 	}

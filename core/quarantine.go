@@ -21,8 +21,10 @@ func (e *nodeEnv) isQuarantined() bool { return e.quarantine.kind != "" }
 
 // quarantineData ends the service of this incarnation. The rest of the Step acts as if it were about to start over.
 func (e *nodeEnv) quarantineData(kind ProblemKind, text string) {
-	e.quarantine.kind, e.quarantine.text = kind, text
-	e.stage, e.refusal = stageEnding, text
+	e.quarantine.kind = kind
+	e.quarantine.text = text
+	e.stage = stageEnding
+	e.refusal = text
 	e.alarm("%s", text)
 }
 

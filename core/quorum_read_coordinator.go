@@ -83,7 +83,8 @@ func (r *quorumRead) attempt() {
 		r.respond(callResult{status: wire.StatusUnsatisfied})
 		return
 	}
-	r.query, r.shards = hidden.Query{Epoch: r.configuration.Epoch, Bytes: r.bytes, Prefix: r.prefix}, r.splitByShard()
+	r.query = hidden.Query{Epoch: r.configuration.Epoch, Bytes: r.bytes, Prefix: r.prefix}
+	r.shards = r.splitByShard()
 	r.size = 0
 	if r.contended {
 		r.query.Hold = r.random.Uint64() | 1

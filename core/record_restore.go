@@ -13,7 +13,8 @@ import (
 // restoreFromRecords rebuilds the machine's state from the disk records of earlier boots.
 func (m *Machine) restoreFromRecords(records []Record) error {
 	if (len(records) == 0) != (m.position == 0) {
-		return fmt.Errorf("%w: found %d records at log position %d, but the position must be zero exactly if there are no records", ErrDamaged, len(records), m.position)
+		return fmt.Errorf("%w: found %d records at log position %d, but the position must be zero exactly if there are no records",
+			ErrDamaged, len(records), m.position)
 	}
 	if len(records) == 0 {
 		return m.seeker.restoreIncarnation(true)

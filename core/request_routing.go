@@ -40,7 +40,8 @@ type callRouter struct {
 // routeCall sends a call to a node that can serve it in the current configuration.
 func (rt *callRouter) routeCall(c *call) {
 	if c.hold != nil {
-		if c.hold.waits = false; c.hold.needs != nil {
+		c.hold.waits = false
+		if c.hold.needs != nil {
 			c.addDependencies(c.hold.needs)
 			c.hold.needs = nil
 		}
@@ -79,7 +80,11 @@ func (rt *callRouter) routeCall(c *call) {
 		if rt.forwarding.forwardsToSiblingWithSpace(c) {
 			return
 		}
-		if c.needsQuorum() && rt.forwarding.forwardsToLeader(c) || !c.needsQuorum() && c.step != nil && c.step.Kind == hidden.Decide && rt.forwarding.forwardsToArbiter(c) {
+		if c.needsQuorum() && rt.forwarding.forwardsToLeader(c) {
+			return
+		}
+		isPlainDecision := !c.needsQuorum() && c.step != nil && c.step.Kind == hidden.Decide
+		if isPlainDecision && rt.forwarding.forwardsToArbiter(c) {
 			return
 		}
 		rt.serveWhenDependenciesMet(c)
@@ -133,7 +138,16 @@ func (rt *callRouter) startImportBatch() {
 // see importFlow.
 func (rt *callRouter) importKey(id RequestID, s BackupEntry, isSample bool) *call {
 	c := rt.responder.newCall()
-	*c = call{op: wire.OpPut, key: s.Key, value: s.Value, importTime: s.Time, ttl: s.TTL, request: id, slot: shard.SlotOf(s.Key), waitState: notWaiting()}
+	*c = call{
+		op:         wire.OpPut,
+		key:        s.Key,
+		value:      s.Value,
+		importTime: s.Time,
+		ttl:        s.TTL,
+		request:    id,
+		slot:       shard.SlotOf(s.Key),
+		waitState:  notWaiting(),
+	}
 	// Imports have no dependencies, so once a restored cluster serves, no request would wait for a missing one.
 	if rt.imports.needsAllReplicas {
 		c.copies = CopiesAll
@@ -207,7 +221,8 @@ func (rt *callRouter) serveListing(c *call) {
 	}
 	if other := rt.transfers.ownerWithoutBacklog(); other >= 0 {
 		if c.isForwardedByMember() { // the sender tries the next owner
-			rt.responder.respond(c, callResult{status: wire.StatusRefused, reason: rt.addressOf(rt.self) + " is catching up on the writes that it missed"})
+			reason := rt.addressOf(rt.self) + " is catching up on the writes that it missed"
+			rt.responder.respond(c, callResult{status: wire.StatusRefused, reason: reason})
 		} else {
 			rt.forwarding.forwardToMember(c, other, false)
 		}

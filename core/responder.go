@@ -58,7 +58,8 @@ func (rp *responder) suspendCall(c *call, state callState, timeout, retryAfter t
 	kept := new(call)
 	*kept = *c
 	kept.context = c.context.Clone()
-	kept.waitIndex, kept.state = -1, state
+	kept.waitIndex = -1
+	kept.state = state
 	kept.maxDeadline = cmp.Or(c.maxDeadline, rp.mono+rp.config.DependencyWait+2*rp.config.ForwardTimeout)
 	kept.deadline = min(rp.mono+timeout, kept.maxDeadline)
 	kept.due = min(rp.mono+retryAfter, kept.deadline)
@@ -116,9 +117,17 @@ func (rp *responder) respond(c *call, r callResult) {
 	}
 	rp.out.Replies = append(rp.out.Replies, Response{})
 	response := &rp.out.Replies[len(rp.out.Replies)-1] // filled in place, which saves two copies
-	response.ID, response.After, response.Status, response.Value, response.Shard = c.request, r.after, r.status, r.value, c.shard
-	response.Dot, response.Count, response.Reason = r.dot, r.count, r.reason
-	response.Clock, response.Expires, response.Have = r.clock, r.expires, r.have
+	response.ID = c.request
+	response.After = r.after
+	response.Status = r.status
+	response.Value = r.value
+	response.Shard = c.shard
+	response.Dot = r.dot
+	response.Count = r.count
+	response.Reason = r.reason
+	response.Clock = r.clock
+	response.Expires = r.expires
+	response.Have = r.have
 	if r.status.RevealsState() {
 		response.Token = rp.responseToken(c, &r)
 		response.NoQuorum = !c.op.Writes() && !c.needsQuorum() && rp.lacksQuorum(c.shard)

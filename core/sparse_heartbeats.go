@@ -18,14 +18,19 @@ type distantChecks struct {
 // state, all members get heartbeats. Distant members that are down take turns: they may only be overloaded, and must
 // not get more messages the more of them are late.
 func (fd *failureDetector) sendSparseHeartbeats() {
-	d, heartbeat := &fd.distant, fd.announcer.currentHeartbeat()
-	unusual := heartbeat.Full || heartbeat.Restoring || heartbeat.Health != nil && heartbeat.Health.Outranked || fd.stopping || !fd.configuration.AllReplicasServing()
+	d := &fd.distant
+	heartbeat := fd.announcer.currentHeartbeat()
+	isOutranked := heartbeat.Health != nil && heartbeat.Health.Outranked
+	unusual := heartbeat.Full || heartbeat.Restoring || isOutranked || fd.stopping || !fd.configuration.AllReplicasServing()
 	rollCall := d.rollCall && fd.mono >= d.nextRollCall
-	if d.turn++; rollCall {
-		d.rollCall, d.nextRollCall = false, fd.mono+fd.config.SuspectAfter
+	d.turn++
+	if rollCall {
+		d.rollCall = false
+		d.nextRollCall = fd.mono + fd.config.SuspectAfter
 	}
 	for at, i := range fd.others {
-		distant, p := fd.isDistant(i), &fd.peers[i]
+		distant := fd.isDistant(i)
+		p := &fd.peers[i]
 		watched := distant && fd.needsWatching(i)
 		if !distant || unusual || watched {
 			fd.sendProbe(i, heartbeat)

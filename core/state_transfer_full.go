@@ -43,7 +43,9 @@ func (tm *transferManager) startFullTransfer() {
 	if fresh.IsEmpty() || tm.isStandIn() {
 		return
 	}
-	orphans, awaited, down := fresh, shard.Set{}, []string(nil)
+	orphans := fresh
+	awaited := shard.Set{}
+	down := []string(nil)
 	for i := range tm.configuration.Assignments {
 		if a := &tm.configuration.Assignments[i]; a.Stage == view.Serving {
 			orphans = orphans.Minus(&a.Slots)
@@ -76,7 +78,8 @@ func (tm *transferManager) startFullTransfer() {
 		tm.markComplete(&left)
 		tm.persistReplicaState()
 		tm.probe(ProbeStartedEmpty)
-		tm.alarm("possible data loss: no node has a complete copy of %s; this node will serve the data that remains", formatCount(left.Len(), "slot"))
+		tm.alarm("possible data loss: no node has a complete copy of %s; this node will serve the data that remains",
+			formatCount(left.Len(), "slot"))
 	}
 }
 

@@ -40,7 +40,13 @@ func (tm *transferManager) startRepair(missing causal.Dot, slot shard.Slot, pref
 	}
 	if tm.receiver.Running(transfer.Repair) == nil {
 		slots := tm.slotsToRepair(missing, slot, hasWrite)
-		tm.start(transfer.Request{Kind: transfer.Repair, Source: source.member, Slots: slots.Intersect(&source.slots), Want: missing, WantSlot: slot})
+		tm.start(transfer.Request{
+			Kind:     transfer.Repair,
+			Source:   source.member,
+			Slots:    slots.Intersect(&source.slots),
+			Want:     missing,
+			WantSlot: slot,
+		})
 	}
 }
 
@@ -78,7 +84,8 @@ func (tm *transferManager) slotsToRepair(missing causal.Dot, slot shard.Slot, so
 // repairableSlots returns the slots that a new repair may include. A repair omits the writes of retired replica ids,
 // which new slots need.
 func (tm *transferManager) repairableSlots() shard.Set {
-	slots, backlog := tm.complete.Intersect(&tm.active), tm.receiver.Pending(transfer.Backlog)
+	slots := tm.complete.Intersect(&tm.active)
+	backlog := tm.receiver.Pending(transfer.Backlog)
 	slots = slots.Union(new(tm.interimSlots()))
 	return slots.Minus(&backlog)
 }

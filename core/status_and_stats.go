@@ -182,27 +182,37 @@ type Stats struct {
 // does not allocate.
 func (m *Machine) Stats() Stats {
 	f := Stats{
-		Keys: m.store.LiveKeyCount(), Tombstones: m.store.Tombstones(), Waiting: m.waiting.len(), WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size + m.waiting.imports.size,
-		Outstanding: len(m.waiting.forwarded), Copying: !m.transfers.receiver.IsIdle(),
+		Keys:         m.store.LiveKeyCount(),
+		Tombstones:   m.store.Tombstones(),
+		Waiting:      m.waiting.len(),
+		WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size + m.waiting.imports.size,
+		Outstanding:  len(m.waiting.forwarded),
+		Copying:      !m.transfers.receiver.IsIdle(),
 		Expiring:     m.schema >= expiringSchema,
 		Usage:        m.store.Usage(),
 		ClockDispute: m.clocks.dispute(),
-		ClockLead:    m.clocks.hybridClockLead(), ClockError: m.clocks.reportedError(), Records: m.store.RecordBytes(),
+		ClockLead:    m.clocks.hybridClockLead(),
+		ClockError:   m.clocks.reportedError(),
+		Records:      m.store.RecordBytes(),
 	}
 	loads := m.values.Stats()
 	f.LoadWaits = loads.Waits
 	f.PinnedKeys = loads.PinnedKeys
 	f.Unreadable = loads.Damaged
 	if m.imports.inProgress {
-		f.Restored, f.ToRestore = m.imports.total-min(m.imports.total, m.imports.remainingCount()), m.imports.total
+		f.Restored = m.imports.total - min(m.imports.total, m.imports.remainingCount())
+		f.ToRestore = m.imports.total
 		f.RestoreLeft = m.restoreEstimate.left
-		if f.RestoreError = m.imports.failure; m.readOnly {
+		f.RestoreError = m.imports.failure
+		if m.readOnly {
 			f.RestoreError = m.describeOutOfSpace(m.self)
 		}
 	}
 	if m.configuration != nil {
 		m.addLogStats(&f)
-		f.LeadsShard, f.Lag, f.Transfer = m.commands.isLeading(), m.lag.lag, TransferProgress(m.transfers.Progress())
+		f.LeadsShard = m.commands.isLeading()
+		f.Lag = m.lag.lag
+		f.Transfer = TransferProgress(m.transfers.Progress())
 		if f.LeadsShard && m.clocks.settled {
 			f.TimeUnknown = m.clocks.isTimeUnknown() || m.clocks.lacksConfirmation()
 		}
@@ -218,7 +228,8 @@ func (m *Machine) Stats() Stats {
 }
 
 func (m *Machine) addLogStats(f *Stats) {
-	f.Progress, f.MinRelease = m.transfers.reshardStatus(), max(m.configuration.MinRelease, release.OldestPeer)
+	f.Progress = m.transfers.reshardStatus()
+	f.MinRelease = max(m.configuration.MinRelease, release.OldestPeer)
 	status := m.raft.Status()
 	if leader := m.configuration.MemberOf(view.IncarnationID(status.Leader)); status.Leader != 0 && leader >= 0 {
 		f.Leader = m.addressOf(leader)

@@ -56,14 +56,18 @@ func (s *StoredState) Add(record Record) (v *store.Version, err error) {
 	case kind == recordConfiguration:
 		s.Configuration = view.ReadConfiguration(&r)
 	case kind == recordReplicaState:
-		s.Clock, s.Complete, s.Applied = hlc.Time(r.Uint()), shard.ReadSet(&r), causal.ReadCoverage(&r)
+		s.Clock = hlc.Time(r.Uint())
+		s.Complete = shard.ReadSet(&r)
+		s.Applied = causal.ReadCoverage(&r)
 		s.Expired = hlc.EndOf(readReached(&r))
 		if s.schema < reachedSchema {
 			s.Expired = s.Clock
 		}
 	case kind == recordWatermark:
 		w := causal.ReadContext(&r, nil)
-		s.Watermark, s.WatermarkEpoch, s.WatermarkVector = w.Clock, w.Epoch, w.Vector
+		s.Watermark = w.Clock
+		s.WatermarkEpoch = w.Epoch
+		s.WatermarkVector = w.Vector
 	case isLogEntryRecord(record.Key):
 		id := codec.NewReader(record.Key[1:])
 		s.addEntry(causal.ReplicaID(id.Uint()), wire.ReadLogEntry(&r))

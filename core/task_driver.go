@@ -85,7 +85,8 @@ func (d *taskDriver) execute(t *drivenTask) {
 }
 
 func (d *taskDriver) send(t *drivenTask, q *coordinator.Request) {
-	id, isAside := q.ID, q.IsAside
+	id := q.ID
+	isAside := q.IsAside
 	request := internalRequest{key: q.Key, step: q.Step, context: q.Context, decided: q.Command, copies: WriteConcern(q.Copies)}
 	var sent RequestID
 	sent = d.tasks.send(request, t.after, t.limit, func(r callResult) {

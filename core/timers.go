@@ -53,7 +53,8 @@ func (m *Machine) nextWakeTime() time.Duration {
 	if m.isQuarantined() {
 		return m.mono + m.config.HeartbeatInterval
 	}
-	now, runsLog := timer(m.mono), m.raft.Log != nil && !m.readOnly
+	now := timer(m.mono)
+	runsLog := m.raft.Log != nil && !m.readOnly
 	next := min(m.heartbeatTimer(), m.administration.deadlineTimer(), m.waiting.timer(), m.transfers.timer(), m.router.postponedTimer())
 	if runsLog && !m.stopping { // a node that is shutting down has frequent heartbeats
 		next = min(next, timerIf(!m.isUnfitToLead(), m.raft.NextTickTime()), m.raft.reportTimer(), m.administration.proposalTimer())

@@ -41,7 +41,8 @@ func (c *tombstoneCollector) dropTombstoneBatch() {
 		return
 	}
 	if !c.dropping {
-		c.rescan, c.nextScanSlot = false, 0
+		c.rescan = false
+		c.nextScanSlot = 0
 	}
 	before := len(c.out.Collected)
 	expired := hlc.EndOf(c.allReached)
@@ -101,7 +102,10 @@ func (c *tombstoneCollector) precedes(since *wire.ChangesSince, b *deletionBound
 		return true
 	}
 	for _, r := range c.configuration.Retirements {
-		if r.Epoch > since.Epoch && (r.Epoch <= w.Epoch || !since.Vector.Covers(causal.Dot{Replica: r.Replica, Seq: w.Vector.Get(r.Replica)})) {
+		if r.Epoch <= since.Epoch {
+			continue
+		}
+		if r.Epoch <= w.Epoch || !since.Vector.Covers(causal.Dot{Replica: r.Replica, Seq: w.Vector.Get(r.Replica)}) {
 			return true
 		}
 	}

@@ -45,7 +45,8 @@ func (l *configLog) proposeUpgradeIfReady() {
 	}
 	oldest := l.config.MaxRelease
 	for _, i := range l.others {
-		if oldest = min(oldest, l.peers[i].release); !l.isPeerAvailable(i) {
+		oldest = min(oldest, l.peers[i].release)
+		if !l.isPeerAvailable(i) {
 			return
 		}
 	}

@@ -200,7 +200,12 @@ func (v *replicaVerifier) status() Verification {
 		s.Obstacle = "its disk or its memory is full"
 	}
 	for _, p := range v.passes.Progress() {
-		s.Siblings = append(s.Siblings, SiblingVerification{Address: v.addressOf(p.Member), Up: v.isPeerAvailable(p.Member), Slots: p.Slots, Left: p.Left})
+		s.Siblings = append(s.Siblings, SiblingVerification{
+			Address: v.addressOf(p.Member),
+			Up:      v.isPeerAvailable(p.Member),
+			Slots:   p.Slots,
+			Left:    p.Left,
+		})
 	}
 	return s
 }

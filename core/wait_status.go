@@ -72,7 +72,8 @@ func (rt *callRouter) describeWait(c *call) string {
 		}
 		return text
 	case max(c.epoch, c.context.Epoch) > rt.configuration.Epoch:
-		return fmt.Sprintf("the request needs epoch %d, but this node is at epoch %d", max(c.epoch, c.context.Epoch), rt.configuration.Epoch)
+		return fmt.Sprintf("the request needs epoch %d, but this node is at epoch %d",
+			max(c.epoch, c.context.Epoch), rt.configuration.Epoch)
 	default:
 		return "this node must first catch up on the writes that it missed"
 	}

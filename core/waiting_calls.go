@@ -239,7 +239,10 @@ func (w *waitingCalls) pruneEmptyWaitLists() {
 
 // checkIndexes returns an error if the indexes and counters are inconsistent with the set of waiting requests.
 func (w *waitingCalls) checkIndexes() error {
-	own, forwarded, parked, unindexed := 0, 0, 0, 0
+	own := 0
+	forwarded := 0
+	parked := 0
+	unindexed := 0
 	loads := map[*waitingCallTotals]waitingCallTotals{}
 	for _, c := range w.timers.Items() {
 		l := loads[w.totalsForState(c, c.state)]
@@ -262,20 +265,23 @@ func (w *waitingCalls) checkIndexes() error {
 		case c.state == callParked:
 			unindexed++
 			if !w.ahead.contains(c) && !w.ready.contains(c) {
-				return fmt.Errorf("request for key %q is waiting for a newer configuration, but is missing from the list of such requests", c.key)
+				return fmt.Errorf("request for key %q is waiting for a newer configuration, but is missing from the list of such requests",
+					c.key)
 			}
 		case c.state == callAwaitingVotes && !w.deciding.contains(c):
 			return fmt.Errorf("command on %q is waiting for its shard's log, but is missing from the list of such commands", c.key)
 		case c.state == callWatching && !w.watching.contains(c):
 			return fmt.Errorf("a watch is waiting, but is missing from the list of waiting watches")
 		case c.waitIndex >= 0:
-			return fmt.Errorf("request for key %q is not waiting for a dependency, but is indexed as waiting for write %s", c.key, c.missing)
+			return fmt.Errorf("request for key %q is not waiting for a dependency, but is indexed as waiting for write %s",
+				c.key, c.missing)
 		}
 	}
 	for _, list := range w.missing {
 		for _, c := range list.calls.Items() {
 			if !c.isWaiting() || c.state != callParked || c.missing.Replica != list.replica {
-				return fmt.Errorf("request for key %q is in the wait list for writes of replica id %d, but is not waiting for such a write", c.key, list.replica)
+				return fmt.Errorf("request for key %q is in the wait list for writes of replica id %d, but is not waiting for such a write",
+					c.key, list.replica)
 			}
 		}
 		parked -= len(list.calls.Items())
@@ -293,7 +299,8 @@ func (w *waitingCalls) checkIndexes() error {
 	case parked != 0:
 		return fmt.Errorf("%d requests are waiting for a missing write, but are not in the wait list for that write", parked)
 	case w.ahead.len()+w.ready.len() != unindexed:
-		return fmt.Errorf("%d requests are waiting for a newer configuration or their turn, but the lists of such requests have %d", unindexed, w.ahead.len()+w.ready.len())
+		return fmt.Errorf("%d requests are waiting for a newer configuration or their turn, but the lists of such requests have %d",
+			unindexed, w.ahead.len()+w.ready.len())
 	case w.parked != loads[&w.parked] || w.elsewhere != loads[&w.elsewhere]:
 		return fmt.Errorf("cached count and size are %v for requests waiting for dependencies and %v for requests waiting for other nodes, want %v and %v",
 			w.parked, w.elsewhere, loads[&w.parked], loads[&w.elsewhere])

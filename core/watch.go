@@ -134,7 +134,8 @@ func (a *watchResponseBuilder) addVersion(v *store.Version) bool {
 		return true
 	}
 	gone := v.Deleted || v.ExpiredBy(a.now)
-	if gone && a.q.Since.Epoch == 0 && a.q.After == "" { // only the first part omits deletions; a later one may have to undo an earlier part
+	// Only the first part omits deletions; a later one may have to undo an earlier part.
+	if gone && a.q.Since.Epoch == 0 && a.q.After == "" {
 		v.Context.MergeInto(&a.context) // the session observes the deletion too
 		a.expired = max(a.expired, v.Expires())
 		return true

@@ -100,7 +100,8 @@ func (l *keyLister) planScan(q *wire.Listing) scanPhase {
 	if q.Records || filter.Includes(wire.Selector{}) {
 		return scanExpiries
 	}
-	unseen, own := -1, 0
+	unseen := -1
+	own := 0
 	for _, s := range filter {
 		if s.Exact {
 			continue
@@ -201,7 +202,8 @@ func (l *keyLister) addExpiries(a *watchResponseBuilder, s scanCursor) scanCurso
 
 // addDeletions adds the unseen deletions whose tombstones are gone.
 func (l *keyLister) addDeletions(a *watchResponseBuilder, s scanCursor) scanCursor {
-	log, since := &l.collector.deletions, a.q.Since
+	log := &l.collector.deletions
+	since := a.q.Since
 	first := log.firstMissed(func(b *deletionBound) bool { return l.collector.precedes(since, b) })
 	filter := a.q.Selection()
 	for s.number = log.seek(max(s.number, first), filter); s.number < log.end(); s.number = log.seek(s.number+1, filter) {

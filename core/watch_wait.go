@@ -21,10 +21,12 @@ func (l *keyLister) suspendUntilChange(c *call, q *wire.Listing) bool {
 		return c.state == callWatching && l.mono < c.deadline
 	}
 	wait := l.config.DependencyWait / 2
-	if c = l.responder.suspendCall(c, callWatching, wait, wait); c == nil {
+	c = l.responder.suspendCall(c, callWatching, wait, wait)
+	if c == nil {
 		return true // rejected by suspendCall
 	}
-	c.deadline, c.epoch = l.mono+wait, l.configuration.Epoch
+	c.deadline = l.mono + wait
+	c.epoch = l.configuration.Epoch
 	l.waiting.reschedule(c, c.deadline)
 	if l.waiting.watching.len() == 0 {
 		l.store.TakeChangedKeys(true) // only for the first query: earlier ones have not seen this step's writes yet
@@ -69,7 +71,8 @@ func (l *keyLister) checkWaitingWatches() (err error) {
 		since := q.Since
 		l.store.Versions(func(v *store.Version) bool {
 			known := since.Vector.Covers(v.Dot) || since.Epoch != 0 && l.configuration.Retired(v.Dot.Replica, since.Epoch)
-			if !known && q.SelectsKey(v.Key) && l.servedShard.Slots.Has(shard.SlotOf(v.Key)) && (since.Epoch != 0 || !v.Deleted && v.TTL == 0) {
+			isReportable := since.Epoch != 0 || !v.Deleted && v.TTL == 0
+			if !known && q.SelectsKey(v.Key) && l.servedShard.Slots.Has(shard.SlotOf(v.Key)) && isReportable {
 				err = fmt.Errorf("a watch is still waiting although write %s to key %s matches its query", v.Dot, v.Key)
 			}
 			return err == nil

@@ -29,7 +29,8 @@ func (m *Machine) reset(e nodeEnv, position Position) {
 	m.tasks = newTaskRunner(env, m.router.submitInternalCall)
 	m.driver = newTaskDriver(&m.replicaState, &m.tasks, env)
 	m.logs = newShardLogs(&logReplica{replicaState: &m.replicaState, transfers: &m.transfers, raft: &m.raft, clocks: &m.clocks})
-	passes, receiver := newVerifier(env), newTransferReceiver(env)
+	passes := newVerifier(env)
+	receiver := newTransferReceiver(env)
 	m.connectReplica(passes, receiver)
 	m.connectCalls()
 	m.connectObservers(passes, receiver)
@@ -37,9 +38,12 @@ func (m *Machine) reset(e nodeEnv, position Position) {
 
 // connectReplica creates the components that keep the data of the replica and its knowledge of the cluster.
 func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfer.Receiver) {
-	env, journal, placement, state := &m.nodeEnv, &m.journal, &m.placement, &m.replicaState
+	env := &m.nodeEnv
+	journal := &m.journal
+	placement := &m.placement
+	state := &m.replicaState
 	m.clocks = clockTracker{replicaState: state}
-	m.expiry = expiryClock{replicaState: state, clocks: &m.clocks, notices: &m.notices}
+	m.expiry = expiryClock{replicaState: state, clocks: &m.clocks}
 	m.imports = backupImporter{
 		nodeEnv: env, journal: journal, placement: placement, pacer: &m.pacer,
 		flow: importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)},
@@ -56,9 +60,23 @@ func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfe
 	}
 	m.replacer = memberReplacer{placement: placement, raft: &m.raft, lag: &m.lag}
 	m.discovery = peerDiscovery{nodeEnv: env, journal: journal, placement: placement}
-	m.seeker = clusterSeeker{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, discovery: &m.discovery, imports: &m.imports}
+	m.seeker = clusterSeeker{
+		nodeEnv:   env,
+		journal:   journal,
+		placement: placement,
+		raft:      &m.raft,
+		discovery: &m.discovery,
+		imports:   &m.imports,
+	}
 	m.announcer = announcer{nodeEnv: env, placement: placement, replicaState: state, transfers: &m.transfers, imports: &m.imports}
-	m.configs = configExchange{nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, discovery: &m.discovery, announcer: &m.announcer}
+	m.configs = configExchange{
+		nodeEnv:   env,
+		journal:   journal,
+		placement: placement,
+		raft:      &m.raft,
+		discovery: &m.discovery,
+		announcer: &m.announcer,
+	}
 	m.counters = requestNumberAllocator{journal: journal}
 	m.dedup = forwardDeduplicator{journal: journal}
 	m.administration = adminHandler{
@@ -75,17 +93,33 @@ func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfe
 
 // connectCalls creates the components that handle calls, from their responses up to their routing.
 func (m *Machine) connectCalls() {
-	env, placement, state := &m.nodeEnv, &m.placement, &m.replicaState
+	env := &m.nodeEnv
+	placement := &m.placement
+	state := &m.replicaState
 	m.responder = responder{
-		nodeEnv: env, replicaState: state, placement: placement, imports: &m.imports, tasks: &m.tasks, dedup: &m.dedup, problems: &m.problems,
-		waiting: &m.waiting, notices: &m.notices, reroute: m.router.routeCall,
+		nodeEnv:      env,
+		replicaState: state,
+		placement:    placement,
+		imports:      &m.imports,
+		tasks:        &m.tasks,
+		dedup:        &m.dedup,
+		problems:     &m.problems,
+		waiting:      &m.waiting,
+		notices:      &m.notices,
+		reroute:      m.router.routeCall,
 	}
 	m.losses = lossDetector{replicaState: state, collector: &m.collector, waiting: &m.waiting, responder: &m.responder}
 	m.confirmer = writeConcernTracker{replicaState: state, waiting: &m.waiting, collector: &m.collector, responder: &m.responder}
 	m.lister = keyLister{replicaState: state, waiting: &m.waiting, collector: &m.collector, expiry: &m.expiry, responder: &m.responder}
 	m.forwarding = callForwarder{
-		replicaState: state, logs: m.logs, counters: &m.counters, dedup: &m.dedup, waiting: &m.waiting, catchUp: &m.catchUp, notices: &m.notices,
-		responder: &m.responder,
+		replicaState: state,
+		logs:         m.logs,
+		counters:     &m.counters,
+		dedup:        &m.dedup,
+		waiting:      &m.waiting,
+		catchUp:      &m.catchUp,
+		notices:      &m.notices,
+		responder:    &m.responder,
 	}
 	m.executor = plainExecutor{
 		nodeEnv: env, placement: placement, replicaState: state, evaluator: &m.evaluator, confirmer: &m.confirmer, collector: &m.collector,
@@ -95,7 +129,13 @@ func (m *Machine) connectCalls() {
 		nodeEnv: env, commands: &m.commands, waiting: &m.waiting, confirmer: &m.confirmer, reroute: m.router.routeCall,
 		byKey: make(map[string]*contest),
 	}
-	m.leases = leaseQueues{replicaState: state, responder: &m.responder, commands: &m.commands, tasks: &m.tasks, byKey: make(map[string]*leaseQueue)}
+	m.leases = leaseQueues{
+		replicaState: state,
+		responder:    &m.responder,
+		commands:     &m.commands,
+		tasks:        &m.tasks,
+		byKey:        make(map[string]*leaseQueue),
+	}
 	m.commands = commandQueue{
 		replicaState: state, waiting: &m.waiting, catchUp: &m.catchUp, responder: &m.responder, obstacles: &m.obstacles, logs: m.logs,
 		clocks: &m.clocks, contests: &m.contests, leases: &m.leases, dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers,
@@ -106,21 +146,45 @@ func (m *Machine) connectCalls() {
 	m.changer = writeCoordinator{taskDriver: &m.driver, responder: &m.responder, running: make(map[RequestID]*drivenTask)}
 	m.recoverer = recoverer{replicaState: state, driver: &m.driver, open: make(map[string]openRecord), running: make(map[string]bool)}
 	m.router = callRouter{
-		nodeEnv: env, placement: placement, replicaState: state, commands: &m.commands, contests: &m.contests, confirmer: &m.confirmer,
-		lister: &m.lister, transfers: &m.transfers, imports: &m.imports, tasks: &m.tasks, dedup: &m.dedup, waiting: &m.waiting, losses: &m.losses,
-		catchUp: &m.catchUp, responder: &m.responder, forwarding: &m.forwarding, executor: &m.executor, configs: &m.configs, seeker: &m.seeker,
+		nodeEnv:      env,
+		placement:    placement,
+		replicaState: state,
+		commands:     &m.commands,
+		contests:     &m.contests,
+		confirmer:    &m.confirmer,
+		lister:       &m.lister,
+		transfers:    &m.transfers,
+		imports:      &m.imports,
+		tasks:        &m.tasks,
+		dedup:        &m.dedup,
+		waiting:      &m.waiting,
+		losses:       &m.losses,
+		catchUp:      &m.catchUp,
+		responder:    &m.responder,
+		forwarding:   &m.forwarding,
+		executor:     &m.executor,
+		configs:      &m.configs,
+		seeker:       &m.seeker,
 	}
 }
 
 // connectObservers creates the components that make waiting calls continue, or only observe.
 func (m *Machine) connectObservers(passes *antientropy.Verifier, receiver *transfer.Receiver) {
-	env, placement, state := &m.nodeEnv, &m.placement, &m.replicaState
+	env := &m.nodeEnv
+	placement := &m.placement
+	state := &m.replicaState
 	m.replication = streamReceiver{
 		nodeEnv: env, placement: placement, replicaState: state, clocks: &m.clocks, transfers: &m.transfers, collector: &m.collector,
 		losses: &m.losses, router: &m.router,
 	}
 	m.failures = failureDetector{
-		nodeEnv: env, placement: placement, discovery: &m.discovery, confirmer: &m.confirmer, lag: &m.lag, notices: &m.notices, router: &m.router,
+		nodeEnv:   env,
+		placement: placement,
+		discovery: &m.discovery,
+		confirmer: &m.confirmer,
+		lag:       &m.lag,
+		notices:   &m.notices,
+		router:    &m.router,
 		announcer: &m.announcer,
 	}
 	m.verifier = replicaVerifier{
@@ -128,6 +192,12 @@ func (m *Machine) connectObservers(passes *antientropy.Verifier, receiver *trans
 		loads: peerLoads{node: state}, ties: peerLoads{node: state},
 	}
 	m.problems = problemTracker{
-		placement: placement, imports: &m.imports, lag: &m.lag, replacer: &m.replacer, verifier: &m.verifier, logs: m.logs, values: m.values,
+		placement: placement,
+		imports:   &m.imports,
+		lag:       &m.lag,
+		replacer:  &m.replacer,
+		verifier:  &m.verifier,
+		logs:      m.logs,
+		values:    m.values,
 	}
 }

@@ -70,7 +70,8 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 		cf.markUnconfirmed(c, r)
 		return false
 	}
-	c.result, c.since = *r, cf.mono
+	c.result = *r
+	c.since = cf.mono
 	cf.waiting.dropForwards(c)
 	pollAfter := cf.config.HeartbeatInterval / 4
 	if c.isImport() {
@@ -117,13 +118,16 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 	if writer != nil {
 		c.writer = writer.Life
 	}
-	found := c.writer == 0 && (r.status == wire.StatusNotFound || c.needsQuorum() || c.isImport()) // an earlier deletion or import, or a write of a shard log
+	// The call may have found an earlier deletion or import, or a write of a shard log.
+	found := c.writer == 0 && (r.status == wire.StatusNotFound || c.needsQuorum() || c.isImport())
 	retired := writer == nil && r.dot.Replica < cf.configuration.NextReplica
 	everywhere := retired && (found || c.writer != 0 && !cf.configuration.HasEnded(c.writer))
-	owners, ownersHave := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving, 0
+	owners := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving
+	ownersHave := 0
 	for _, i := range replicas {
 		if everywhere || writer != nil && (cf.incarnationOf(i) == writer.Life || cf.isWriteDurableAt(i, c, r.dot)) {
-			if have++; slices.Contains(owners, i) {
+			have++
+			if slices.Contains(owners, i) {
 				ownersHave++
 			}
 		}
@@ -131,7 +135,8 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 	want = max(1, len(replicas)) // there may be no replicas left
 	if c.copies == CopiesMajority || c.copies == CopiesLocal {
 		want = len(replicas)/2 + 1
-		if len(owners) > 0 && c.copies == CopiesMajority { // the barrier of a command queries only owners, so learners cannot stand in for them
+		// The barrier of a command queries only owners, so learners cannot stand in for them.
+		if len(owners) > 0 && c.copies == CopiesMajority {
 			want = max(want, have-ownersHave+len(owners)/2+1)
 		}
 	}

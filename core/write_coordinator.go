@@ -32,7 +32,8 @@ func (ch *writeCoordinator) startWrite(c *call) {
 		return
 	}
 	if !ch.configuration.Enables(release.RecordDeadlines) && (write.Deadline != 0 || hidden.StreamCallOf(write.ID).End != 0) {
-		ch.responder.respond(c, callResult{status: wire.StatusLate, reason: "Deadlines require that all members run release 0.7.0 or later"})
+		reason := "Deadlines require that all members run release 0.7.0 or later"
+		ch.responder.respond(c, callResult{status: wire.StatusLate, reason: reason})
 		return
 	}
 	if len(ch.running) >= ch.config.MaxWaiting {
@@ -40,7 +41,8 @@ func (ch *writeCoordinator) startWrite(c *call) {
 		ch.responder.respond(c, callResult{status: wire.StatusOverloaded})
 		return
 	}
-	request, t := c.request, &drivenTask{
+	request := c.request
+	t := &drivenTask{
 		Task:  coordinator.NewWrite(&ch.settings, ch.mono, write, c.context, coordinator.Copies(c.copies)),
 		limit: ch.mono + ch.config.DependencyWait + 2*ch.config.ForwardTimeout,
 	}

@@ -305,7 +305,8 @@ func (l *Log) drainRaftNode(out *Output) {
 		if !raft.IsEmptySnap(work.Snapshot) {
 			out.Records = l.storage.installSnapshot(work.Snapshot, out.Records)
 			clear(out.Committed)
-			out.Installed, out.Committed = l.storage.snapshot.Snapshot, out.Committed[:0]
+			out.Installed = l.storage.snapshot.Snapshot
+			out.Committed = out.Committed[:0]
 			l.bytesSinceSnapshot = 0
 			l.adoptSnapshot()
 		}

@@ -180,11 +180,13 @@ func (l *Log) voteOnBehalfOfDeadVoters() {
 // acknowledgeOnBehalfOfDeadVoters injects acknowledgments from the voters that are permanently gone, for the log
 // entries that all surviving voters (rest) have acknowledged.
 func (l *Log) acknowledgeOnBehalfOfDeadVoters(dead, rest []ID) {
-	match, found := uint64(unknownLastIndex), 0
+	match := uint64(unknownLastIndex)
+	found := 0
 	var behind []ID
 	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
 		if slices.Contains(rest, ID(id)) {
-			match, found = min(match, progress.Match), found+1
+			match = min(match, progress.Match)
+			found = found + 1
 		}
 	})
 	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {

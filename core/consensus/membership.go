@@ -178,7 +178,8 @@ func (l *Log) learnerToPromote(desired []ID) ID {
 	if len(l.status.Voters) >= MaxVoters || len(l.status.Learners) == 0 {
 		return 0
 	}
-	live, compare := l.liveLearners(desired), l.config.byAffinityTo(l.status.Voters)
+	live := l.liveLearners(desired)
+	compare := l.config.byAffinityTo(l.status.Voters)
 	for _, id := range desired {
 		if l.isCandidate(id) && l.hasCaughtUp(id) && !slices.ContainsFunc(live, func(other ID) bool { return compare(other, id) < 0 }) {
 			return id

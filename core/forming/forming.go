@@ -66,7 +66,8 @@ func New(self view.InitialMember, addresses []string, shardCount int, voted view
 			f.peers[i] = peer{member: p, known: true, view: addresses, shardCount: voted.ShardCount}
 		}
 		if p.Life == self.Life { // votes with two locations could form two clusters
-			self.Location, self.Restoring = p.Location, p.Restoring
+			self.Location = p.Location
+			self.Restoring = p.Restoring
 			self.Host = p.Host
 		}
 	}
@@ -81,7 +82,8 @@ func (f *Bootstrapper) Peers() []string { return f.view }
 // run release 0.4.0.
 func (f *Bootstrapper) ExtendWelcome(w *wire.Welcome) {
 	if self := &f.peers[f.self].member; f.JoinStatusMessage() == "" {
-		w.Location, w.Restoring = self.Location, self.Restoring
+		w.Location = self.Location
+		w.Restoring = self.Restoring
 		if w.Challenge%2 == 0 {
 			w.Host = self.Host
 		}
@@ -95,7 +97,9 @@ func (f *Bootstrapper) NewHello(index int, challenge uint64) *wire.Hello {
 		challenge = max(challenge&^1, 2)
 	}
 	p := &f.peers[index]
-	p.challenge, p.hellos, p.unanswered = challenge, p.hellos+1, p.unanswered+1
+	p.challenge = challenge
+	p.hellos = p.hellos + 1
+	p.unanswered = p.unanswered + 1
 	return &wire.Hello{Address: f.view[f.self], Challenge: challenge, View: f.view, ShardCount: f.shardCount}
 }
 
@@ -120,15 +124,24 @@ func (f *Bootstrapper) ReceiveWelcome(incarnation view.IncarnationID, w *wire.We
 	// The peer responded under an unexpected address. That is acceptable only from a member of an existing cluster, and
 	// not if it has this node's own address, because this node would then replace it.
 	if !SameAddress(w.Address, f.view[i]) && (!w.Formed || SameAddress(w.Address, f.view[f.self])) {
-		p.challenge, p.known, p.formed, p.mismatched = 0, false, false, view.InitialMember{Address: w.Address, Life: incarnation}
+		p.challenge = 0
+		p.known = false
+		p.formed = false
+		p.mismatched = view.InitialMember{Address: w.Address, Life: incarnation}
 		return !w.Formed
 	}
-	p.challenge, p.unanswered = 0, 0
+	p.challenge = 0
+	p.unanswered = 0
 	p.member = view.InitialMember{Address: w.Address, Life: incarnation, Key: w.Key, Location: w.Location, Restoring: w.Restoring}
 	p.member.Host = w.Host
-	p.known, p.mismatched = true, view.InitialMember{}
-	p.view, p.viewDiffers, p.shardCount = w.View, !SameView(w.View, f.view), w.ShardCount
-	p.formed, p.hasQuorum, p.missingVoters = w.Formed, w.Decides, w.Missing
+	p.known = true
+	p.mismatched = view.InitialMember{}
+	p.view = w.View
+	p.viewDiffers = !SameView(w.View, f.view)
+	p.shardCount = w.ShardCount
+	p.formed = w.Formed
+	p.hasQuorum = w.Decides
+	p.missingVoters = w.Missing
 	return true
 }
 
@@ -171,10 +184,15 @@ func (f *Bootstrapper) Vote() (proposal view.BootstrapProposal, fresh, replaced,
 
 // VoteUpTo is like Vote, but proposes a minimum release of at most limit.
 func (f *Bootstrapper) VoteUpTo(limit release.Number) (proposal view.BootstrapProposal, fresh, replaced, ok bool) {
-	if slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known }) || f.NotServingReason() != "" { // the first test avoids formatting a message
+	hasUnknownPeer := slices.ContainsFunc(f.peers, func(p peer) bool { return !p.known })
+	if hasUnknownPeer || f.NotServingReason() != "" { // the first test avoids formatting a message
 		return view.BootstrapProposal{}, false, false, false
 	}
-	proposal = view.BootstrapProposal{MinRelease: limit, ShardCount: f.requestedShardCount(), Founders: make([]view.InitialMember, len(f.peers))}
+	proposal = view.BootstrapProposal{
+		MinRelease: limit,
+		ShardCount: f.requestedShardCount(),
+		Founders:   make([]view.InitialMember, len(f.peers)),
+	}
 	for i := range f.peers {
 		proposal.Founders[i] = f.peers[i].member
 		// An earlier release cannot vote for a later one. This node's own vote counts too, so it never returns to one.
@@ -306,7 +324,8 @@ func (f *Bootstrapper) MissingVotesMessage() string {
 			missing = append(missing, f.view[i])
 		}
 	}
-	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s", len(f.peers), len(f.peers), strings.Join(missing, ", "))
+	return fmt.Sprintf("Cluster is forming: %d of %d nodes seen; waiting for the agreement of %s",
+		len(f.peers), len(f.peers), strings.Join(missing, ", "))
 }
 
 // describeAddressMismatch returns an error message for the operator about the node other, which responded at address

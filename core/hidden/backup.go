@@ -58,7 +58,8 @@ func latestOfStream(key string, ttl uint32, lookup func(key string) *store.Versi
 	for _, open := range store.TransactionTableOf(lookup(store.TransactionTableKey(slot))).Open {
 		call := StreamCallOfDecision(open.Key)
 		if store.SystemKeyKind(open.Key) == store.KindDecision && call.Number > record.Number && call.RecordKey(slot) == key {
-			v, record = open, StreamRecord{Number: call.Number, IsTransaction: true, Result: open.Value}
+			v = open
+			record = StreamRecord{Number: call.Number, IsTransaction: true, Result: open.Value}
 			v.TTL = ttl
 		}
 	}
@@ -66,7 +67,8 @@ func latestOfStream(key string, ttl uint32, lookup func(key string) *store.Versi
 		record.Result = detachDecision(record.Result)
 	}
 	record.Earlier = 0 // release 0.6.0 cannot read it
-	v.Key, v.Value = key, record.Encode()
+	v.Key = key
+	v.Value = record.Encode()
 	return v
 }
 

@@ -56,7 +56,8 @@ const smallChanges = 256
 func encodeChanges(buf []byte, changes []wire.Change) []byte {
 	for _, c := range changes {
 		if c.If.ByValue { // the text determines the value, and release 0.4.0 has only the tag of the text
-			c.If.ByValue, c.If.Tags = false, c.If.Tags[:min(1, len(c.If.Tags))]
+			c.If.ByValue = false
+			c.If.Tags = c.If.Tags[:min(1, len(c.If.Tags))]
 		}
 		buf = wire.AppendChangeOfKey(buf, &c)
 	}

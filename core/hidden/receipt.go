@@ -68,7 +68,9 @@ func appendReceiptBody(buf []byte, r *Receipt) []byte {
 func (r *Receipt) readBody(body []byte) {
 	in := codec.NewReader(body)
 	r.Print, r.Digest, _ = readFingerprint(&in)
-	r.Clock, r.Effect, r.Large = hlc.Time(in.Uint()), wire.ReadEffect(&in), in.Bool()
+	r.Clock = hlc.Time(in.Uint())
+	r.Effect = wire.ReadEffect(&in)
+	r.Large = in.Bool()
 	if in.Remaining() > 0 {
 		r.Effect.Revision = hlc.Time(in.Uint())
 	}

@@ -85,7 +85,8 @@ func (s *Step) Encode() []byte {
 	}
 	if s.KnowsStreams {
 		buf[0] |= knowsStreams
-		if buf = codec.AppendUint(buf, s.Call.Number); s.Call.Exists() {
+		buf = codec.AppendUint(buf, s.Call.Number)
+		if s.Call.Exists() {
 			buf = append(buf, s.Call.Stream[:]...)
 		}
 	}
@@ -107,7 +108,8 @@ func (s *Step) Encode() []byte {
 	case Prepare:
 		buf = codec.AppendBool(appendAttempt(wire.AppendChangeOfKey(buf, &s.Change), &s.Attempt), s.Waits)
 	case Decide:
-		if buf = AppendDecision(buf, &s.Proposal); s.Call.Exists() {
+		buf = AppendDecision(buf, &s.Proposal)
+		if s.Call.Exists() {
 			buf = append(buf, s.ID[:]...)
 		}
 	case Settle:
@@ -142,7 +144,8 @@ func ReadStep(data []byte) (*Step, error) {
 		s.Sender = readSender(&r)
 	}
 	if s.KnowsStreams {
-		if s.Call.Number = r.Uint(); s.Call.Exists() {
+		s.Call.Number = r.Uint()
+		if s.Call.Exists() {
 			copy(s.Call.Stream[:], r.Raw(len(s.Call.Stream)))
 		}
 	}
@@ -153,41 +156,57 @@ func ReadStep(data []byte) (*Step, error) {
 	case Apply:
 		s.Change = wire.ReadChangeOfKey(&r)
 		copy(s.ID[:], r.Raw(len(s.ID)))
-		if s.Print, s.Digest, s.Brief = readFingerprint(&r); s.Digest != (Digest{}) {
+		s.Print, s.Digest, s.Brief = readFingerprint(&r)
+		if s.Digest != (Digest{}) {
 			copy(s.OldID[:], r.Raw(len(s.OldID)))
 		}
 		if r.Remaining() > 0 {
-			if s.Attempt.Time = hlc.Time(r.Uint()); s.Attempt.Time == 0 {
+			s.Attempt.Time = hlc.Time(r.Uint())
+			if s.Attempt.Time == 0 {
 				r.Fail()
 			}
 		}
 	case Prepare:
-		s.Change, s.Attempt, s.Waits = wire.ReadChangeOfKey(&r), readAttempt(&r), r.Bool()
+		s.Change = wire.ReadChangeOfKey(&r)
+		s.Attempt = readAttempt(&r)
+		s.Waits = r.Bool()
 	case Decide:
-		if s.Proposal = readDecision(&r); s.Call.Exists() {
+		s.Proposal = readDecision(&r)
+		if s.Call.Exists() {
 			copy(s.ID[:], r.Raw(len(s.ID)))
 		}
 	case Settle:
-		s.Attempt, s.At, s.Here = readAttempt(&r), hlc.Time(r.Uint()), r.Bool()
+		s.Attempt = readAttempt(&r)
+		s.At = hlc.Time(r.Uint())
+		s.Here = r.Bool()
 	case Finish:
 	case Transact, Lock, Commit:
 		s.Attempt = readAttempt(&r)
 		patience := r.UintMax(2)
-		s.Waits, s.Senior, s.Changes = patience > 0, patience > 1, make([]wire.Change, r.UintMax(wire.MaxChanges))
+		s.Waits = patience > 0
+		s.Senior = patience > 1
+		s.Changes = make([]wire.Change, r.UintMax(wire.MaxChanges))
 		for i := range s.Changes {
 			s.Changes[i] = wire.ReadChangeOfKey(&r)
 		}
 		copy(s.ID[:], r.Raw(len(s.ID)))
-		if s.Print, s.Digest, s.Brief = readFingerprint(&r); len(s.Changes) == 0 || store.SystemKeyKind(s.Attempt.Decision) != store.KindDecision {
+		s.Print, s.Digest, s.Brief = readFingerprint(&r)
+		if len(s.Changes) == 0 || store.SystemKeyKind(s.Attempt.Decision) != store.KindDecision {
 			r.Fail()
 		}
 		if s.Kind == Commit {
-			s.Proposal.Outcome, s.Proposal.Large, s.Proposal.Keys, s.Applied = r.Bytes(), r.Bool(), readKeys(&r), causal.ReadVector(&r, nil)
+			s.Proposal.Outcome = r.Bytes()
+			s.Proposal.Large = r.Bool()
+			s.Proposal.Keys = readKeys(&r)
+			s.Applied = causal.ReadVector(&r, nil)
 		}
 	case Resolve:
-		s.Attempt, s.At, s.Keys = readAttempt(&r), hlc.Time(r.Uint()), readKeys(&r)
+		s.Attempt = readAttempt(&r)
+		s.At = hlc.Time(r.Uint())
+		s.Keys = readKeys(&r)
 	case Read:
-		s.Query, s.Keys = readQuery(&r), r.Strings()
+		s.Query = readQuery(&r)
+		s.Keys = r.Strings()
 	case Release:
 		s.Releases = wire.ReadReleases(&r)
 	default:

@@ -17,13 +17,18 @@ func (p *Page) beginChangeQuery() {
 	if p.query.Least != nil {
 		p.seen.Merge(*p.query.Least)
 	}
-	p.complete, p.indexes = true, make(map[string]int)
+	p.complete = true
+	p.indexes = make(map[string]int)
 	for i := range p.Sources {
 		s := &p.Sources[i]
-		s.part.Last, s.hasVector, s.pollsChanges = true, true, !s.idle
-		s.covered, s.expiryTime = p.query.Since.Vector.Clone(), p.query.Since.Expired
+		s.part.Last = true
+		s.hasVector = true
+		s.pollsChanges = !s.idle
+		s.covered = p.query.Since.Vector.Clone()
+		s.expiryTime = p.query.Since.Expired
 	}
-	p.tokens, p.requestedVector = string(p.readerToken()), p.seen.Vector.Clone()
+	p.tokens = string(p.readerToken())
+	p.requestedVector = p.seen.Vector.Clone()
 }
 
 // changeQueryStart returns the starting point for the next query of the changes in the shard s.
@@ -74,7 +79,9 @@ func (p *Page) resolveDependencies(timedOut bool) (needsMore bool) {
 		}
 		s.changed = nil
 		if s.nextExpiryTime != 0 && !s.pollsChanges {
-			s.covered, s.expiryTime, s.nextExpiryTime = s.nextCovered.RaiseAll(p.requestedVector), s.nextExpiryTime, 0
+			s.covered = s.nextCovered.RaiseAll(p.requestedVector)
+			s.expiryTime = s.nextExpiryTime
+			s.nextExpiryTime = 0
 		}
 		if p.query.Since != nil && !p.query.OwnKeys {
 			p.seen.Vector = p.seen.Vector.RaiseAll(s.covered)
@@ -88,11 +95,14 @@ func (p *Page) resolveDependencies(timedOut bool) (needsMore bool) {
 		needsMore = p.requestMissingDependencies()
 	}
 	if timedOut || p.rounds > p.query.Rounds && p.query.Since == nil {
-		p.torn, needsMore = p.torn || needsMore, false
+		p.torn = p.torn || needsMore
+		needsMore = false
 	}
 	if !needsMore && !p.torn && p.configuration != nil {
 		needsMore = p.requestDecisions()
-		if p.torn, needsMore = p.torn || needsMore && timedOut, needsMore && !timedOut; !needsMore {
+		p.torn = p.torn || needsMore && timedOut
+		needsMore = needsMore && !timedOut
+		if !needsMore {
 			p.applyCommits()
 		}
 	}

@@ -71,12 +71,14 @@ func (p *Page) StartQuery(s *ShardSource) (q PartQuery, ok bool) {
 	if r == nil {
 		return PartQuery{}, false
 	}
-	r.charge, r.overlaps = max(f.partBytes, chunkBytes), len(s.scan.ranges) > 1
+	r.charge = max(f.partBytes, chunkBytes)
+	r.overlaps = len(s.scan.ranges) > 1
 	f.window.Add(r.charge)
 	q = PartQuery{Listing: p.queryAt(s, r.after), Source: s, slots: r}
 	r.resumes = q.Since != nil && q.Since.Epoch != 0
 	if q.Since == nil && f.scale > 1 && p.configuration.Enables(release.SizedParts) {
-		if q.Scale = f.scale; p.query.Bytes > 0 { // no more than the shard's share of the page
+		q.Scale = f.scale
+		if p.query.Bytes > 0 { // no more than the shard's share of the page
 			q.Scale = min(q.Scale, 2+max(p.query.Bytes-p.size, 0)/len(p.Sources)/chunkBytes)
 		}
 	}

@@ -151,8 +151,10 @@ func New(c *view.Configuration, q Query, tokens string) *Page {
 				s.keys = append(s.keys, key)
 			}
 		}
-		if s.idle = len(q.Keys) > 0 && len(s.keys) == 0; s.idle {
-			s.part.Last, s.hasVector = true, true
+		s.idle = len(q.Keys) > 0 && len(s.keys) == 0
+		if s.idle {
+			s.part.Last = true
+			s.hasVector = true
 		}
 		p.Sources = append(p.Sources, s)
 	}
@@ -191,14 +193,16 @@ func (p *Page) queryAt(s *ShardSource, cursor string) wire.Listing {
 		return wire.Listing{Epoch: question.Epoch, Keys: s.lookups, Since: &wire.ChangesSince{}, Decisions: true}
 	}
 	if s.pollsChanges {
-		question.After, question.Since = cursor, p.changeQueryStart(s)
+		question.After = cursor
+		question.Since = p.changeQueryStart(s)
 		if p.query.OwnKeys && len(s.keys) > 0 && p.configuration.Enables(release.FilteredWatches) {
 			question.Filter = wire.NewFilter("", s.keys) // the owner then states its whole vector
 			question.Keys = nil
 		}
 		return question
 	}
-	if question.Limit = min(left, left/len(p.Sources)+left/8+8); len(p.query.Keys) > 0 {
+	question.Limit = min(left, left/len(p.Sources)+left/8+8)
+	if len(p.query.Keys) > 0 {
 		question.Limit = left
 	}
 	question.Partial = p.query.Partial
@@ -210,7 +214,9 @@ func (p *Page) queryAt(s *ShardSource, cursor string) wire.Listing {
 		question.Keys = question.Keys[done:]
 	}
 	if p.query.Reverse {
-		question.After, question.End, question.Reverse = p.query.After, s.part.Up, true
+		question.After = p.query.After
+		question.End = s.part.Up
+		question.Reverse = true
 	}
 	return question
 }

@@ -90,7 +90,8 @@ func (s *scan) idleRange(splitParts int) *slotRange {
 	upper := &slotRange{slots: largest.slots.Minus(&lower), isLast: largest.isLast}
 	start, _ := upper.slots.First()
 	upper.after = string(binary.BigEndian.AppendUint64([]byte(largest.after[:bootLength]), store.SlotCursor(start)))
-	largest.slots, largest.isLast = lower, false
+	largest.slots = lower
+	largest.isLast = false
 	s.ranges = append(s.ranges, upper)
 	return upper
 }

@@ -96,7 +96,8 @@ func (s *ShardSource) addChanges(in *slotRange, p *wire.ListingPart, covered cau
 			s.endScan()
 			in = s.scan.first(s.slots)
 		}
-		s.nextCovered, s.nextExpiryTime = covered, now
+		s.nextCovered = covered
+		s.nextExpiryTime = now
 	}
 	var ok bool
 	if s.changed, ok = in.appendChanges(s.changed, p); ok {
@@ -104,5 +105,6 @@ func (s *ShardSource) addChanges(in *slotRange, p *wire.ListingPart, covered cau
 	} else {
 		in.isHeld = true
 	}
-	s.pollsChanges, s.skipped = len(s.scan.ranges) > 0, false
+	s.pollsChanges = len(s.scan.ranges) > 0
+	s.skipped = false
 }

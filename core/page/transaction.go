@@ -178,13 +178,15 @@ func (p *Page) addVersion(v *store.Version) {
 		committed = p.seen.ReachedTime()
 	}
 	if v.ExpiredBy(max(p.sourceOf(v.Key).expiryTime, committed)) { // the commit may be later than the shard's response
-		e.Deleted, p.seen.Clock = true, max(p.seen.Clock, v.Expires())
+		e.Deleted = true
+		p.seen.Clock = max(p.seen.Clock, v.Expires())
 		if hasReachedTime {
 			p.seen.Reached = max(p.seen.Reached, v.Expires().Millis())
 		}
 	}
 	if !e.Deleted {
-		if e.Expires = v.Expires(); p.query.Values {
+		e.Expires = v.Expires()
+		if p.query.Values {
 			e.Value = v.Value
 		}
 	}

@@ -123,8 +123,11 @@ func (e *entry) readVersion(v *Version) {
 	seq, at := e.uvarintAt(at)
 	ttl, at := e.uvarintAt(at)
 	length, at = e.uvarintAt(at)
-	v.Dot, v.Deleted, v.TTL = causal.Dot{Replica: causal.ReplicaID(replica), Seq: seq}, e.isDeleted(), uint32(ttl)
-	if v.Notes = nil; e.hasMetadata() {
+	v.Dot = causal.Dot{Replica: causal.ReplicaID(replica), Seq: seq}
+	v.Deleted = e.isDeleted()
+	v.TTL = uint32(ttl)
+	v.Notes = nil
+	if e.hasMetadata() {
 		notes, from := e.uvarintAt(at)
 		at = from + int(notes)
 		v.Notes = e.data[from:at:at]

@@ -25,7 +25,8 @@ func (s *Store) Check(isRetired func(causal.ReplicaID) bool) error {
 		}
 	}
 	if i := slices.IndexFunc(s.growth, func(c arrivalCheckpoint) bool { return isRetired != nil && isRetired(c.dot.Replica) }); i >= 0 {
-		return fmt.Errorf("the state transfer index still has a checkpoint for write %s, although its replica id has retired", s.growth[i].dot)
+		return fmt.Errorf("the state transfer index still has a checkpoint for write %s, although its replica id has retired",
+			s.growth[i].dot)
 	}
 	if s.keys != keys || s.live != live {
 		return fmt.Errorf("store counts %d keys and %d live keys, want %d and %d", s.keys, s.live, keys, live)

@@ -64,7 +64,8 @@ func (v *Version) Metadata() (n Metadata) {
 		return n
 	}
 	r := codec.NewReader(v.Notes)
-	n.Joint, n.Receipts = r.Uint(), r.Bytes()
+	n.Joint = r.Uint()
+	n.Receipts = r.Bytes()
 	switch {
 	case r.Err() != nil:
 	case r.Remaining() == accountBytes:
@@ -75,7 +76,8 @@ func (v *Version) Metadata() (n Metadata) {
 		n.State = r.Raw(r.Remaining())
 		if rest, both := bytes.CutPrefix(n.State, []byte(expiresAndState)); both && len(rest) > expiresBytes {
 			r = codec.NewReader(rest)
-			n.Expires, n.State = hlc.Time(r.Fixed64()), rest[expiresBytes:]
+			n.Expires = hlc.Time(r.Fixed64())
+			n.State = rest[expiresBytes:]
 		}
 	}
 	return n

@@ -212,17 +212,23 @@ func (s *slotTable) all(yield func(*entry) bool) {
 
 // checkInvariants returns an error if the table's counts and indexes are inconsistent with its entries.
 func (s *slotTable) checkInvariants() error {
-	live, holes, listed, bytes, inTombstones := 0, 0, 0, uint64(0), uint64(0)
+	live := 0
+	holes := 0
+	listed := 0
+	bytes := uint64(0)
+	inTombstones := uint64(0)
 	for i, a := range s.order {
 		e := a.entry
 		switch {
 		case i > 0 && a.number < s.order[i-1].number:
-			return fmt.Errorf("a slot's keys are not listed in the order in which they were received: sequence number %d follows %d", a.number, s.order[i-1].number)
+			return fmt.Errorf("a slot's keys are not listed in the order in which they were received: sequence number %d follows %d",
+				a.number, s.order[i-1].number)
 		case e == nil:
 			holes++
 			continue
 		case int(e.index) != i || s.entries.get(string(e.key())) != e:
-			return fmt.Errorf("key %q is at index %d of the slot's list of keys in order of last write, but its entry records index %d or is missing from the hash table", e.key(), i, e.index)
+			return fmt.Errorf("key %q is at index %d of the slot's list of keys in order of last write, but its entry records index %d or is missing from the hash table",
+				e.key(), i, e.index)
 		case e.isDeleted() && !e.inTombstoneList():
 			return fmt.Errorf("tombstone %q is missing from the tombstone list", e.key())
 		case e.inTombstoneList():
@@ -230,7 +236,8 @@ func (s *slotTable) checkInvariants() error {
 		}
 		live += oneIfLive(e.isDeleted())
 		if !shard.IsSystemKey(e.key()) {
-			bytes, inTombstones = bytes+e.memory(), inTombstones+e.tombstoneMemory()
+			bytes = bytes + e.memory()
+			inTombstones = inTombstones + e.tombstoneMemory()
 		}
 	}
 	for _, e := range s.deleted {
@@ -240,7 +247,8 @@ func (s *slotTable) checkInvariants() error {
 	}
 	switch keys := len(s.order) - holes; {
 	case s.holes != holes:
-		return fmt.Errorf("the slot's list of keys in order of last write counts %d gaps left by overwritten or removed keys, want %d", s.holes, holes)
+		return fmt.Errorf("the slot's list of keys in order of last write counts %d gaps left by overwritten or removed keys, want %d",
+			s.holes, holes)
 	case s.entries.count != keys:
 		return fmt.Errorf("hash table has %d keys, but the slot's list of entries in arrival order has %d", s.entries.count, keys)
 	case s.live != live:

@@ -118,7 +118,10 @@ func (s *Store) TransactionChangeCount() uint64 { return s.intentChanges }
 
 // checkInvariants returns an error if the counts or the list of unresolved keys differ from the system keys in s.
 func (h *systemKeys) checkInvariants(s *slotTable) error {
-	all, live, open, records := 0, 0, 0, recordUsage{}
+	all := 0
+	live := 0
+	open := 0
+	records := recordUsage{}
 	for e := range s.all {
 		if !shard.IsSystemKey(e.key()) {
 			continue
@@ -126,9 +129,11 @@ func (h *systemKeys) checkInvariants(s *slotTable) error {
 		v := e.version()
 		v.Key = string(e.key())
 		records.add(&v)
-		all, live = all+1, live+oneIfLive(e.isDeleted())
+		all = all + 1
+		live = live + oneIfLive(e.isDeleted())
 		if isOpenTransaction(SystemKeyKind(v.Key), &v) {
-			if open++; !slices.Contains(h.unresolved, e) {
+			open++
+			if !slices.Contains(h.unresolved, e) {
 				return fmt.Errorf("system key %q belongs to an unfinished transaction, but is missing from the list of such keys", e.key())
 			}
 		}
@@ -137,7 +142,8 @@ func (h *systemKeys) checkInvariants(s *slotTable) error {
 		return fmt.Errorf("the bytes of idempotency records are counted as %+v, want %+v", h.records, records)
 	}
 	if all != h.all || live != h.live || open != len(h.unresolved) {
-		return fmt.Errorf("system keys are counted as %d in total, %d not deleted and %d in unfinished transactions, want %d, %d and %d", h.all, h.live, len(h.unresolved), all, live, open)
+		return fmt.Errorf("system keys are counted as %d in total, %d not deleted and %d in unfinished transactions, want %d, %d and %d",
+			h.all, h.live, len(h.unresolved), all, live, open)
 	}
 	return nil
 }

@@ -59,7 +59,9 @@ func (e *entry) tombstoneMemory() uint64 {
 // CollectTombstones drops the tombstones of the given epoch or earlier, up to the given time, and calls dropped for
 // each. It starts at the slot from, and stops after the slot in which the total of examined tombstones reaches limit.
 // If more is true, the next call should start at next.
-func (s *Store) CollectTombstones(epoch uint64, clock hlc.Time, from shard.Slot, limit int, dropped func(*Version)) (next shard.Slot, more bool) {
+func (s *Store) CollectTombstones(
+	epoch uint64, clock hlc.Time, from shard.Slot, limit int, dropped func(*Version),
+) (next shard.Slot, more bool) {
 	return s.CollectTombstonesExpiredBy(clock, epoch, clock, from, limit, dropped)
 }
 
@@ -127,12 +129,14 @@ func (s *slotTable) remove(e *entry) {
 // shrinkAfterRemovals adds removed to the count of removed keys, and shrinks the table once that count exceeds half the
 // number of remaining keys.
 func (s *slotTable) shrinkAfterRemovals(removed int) {
-	if s.gone += removed; 2*s.gone <= s.entries.count {
+	s.gone += removed
+	if 2*s.gone <= s.entries.count {
 		return
 	}
 	s.gone = 0
 	s.compactArrivals()
 	s.shrinkClock()
-	s.order, s.deleted = slices.Clone(s.order), slices.Clone(s.deleted)
+	s.order = slices.Clone(s.order)
+	s.deleted = slices.Clone(s.deleted)
 	s.entries = newHashTable(s.order, s.entries.count)
 }

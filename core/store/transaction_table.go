@@ -60,7 +60,9 @@ func TransactionTableOf(v *Version) (t TransactionTable) {
 	for ; n > 0 && r.Err() == nil; n-- {
 		t.Open = append(t.Open, BorrowVersion(&r))
 	}
-	if t.Floor, t.Finished = hlc.Time(r.Uint()), causal.ReadContext(&r, nil); r.Close() != nil {
+	t.Floor = hlc.Time(r.Uint())
+	t.Finished = causal.ReadContext(&r, nil)
+	if r.Close() != nil {
 		return TransactionTable{}
 	}
 	return t

@@ -20,8 +20,11 @@ type InstallResult struct {
 //
 // If stored is not nil, Install calls it for each version that may have changed a key. If it is nil, a slot that is
 // nearly empty here costs almost nothing. c must not be used afterwards.
-func (s *Store) Install(c *StagedTransfer, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version)) (n InstallResult) {
-	before, held := s.applied.Clone(), s.applied.Slots()
+func (s *Store) Install(
+	c *StagedTransfer, gone func(causal.ReplicaID) bool, full bool, position uint64, stored func(*Version),
+) (n InstallResult) {
+	before := s.applied.Clone()
+	held := s.applied.Slots()
 	var u slabAllocator
 	s.recordVersionKinds(c.traces)
 	for i := range c.to {
@@ -47,7 +50,8 @@ func (s *Store) Install(c *StagedTransfer, gone func(causal.ReplicaID) bool, ful
 			have := before.At(slot)
 			lacks := func(dot causal.Dot) bool { return !have.Covers(dot) && (full || !gone(dot.Replica)) }
 			for e := range theirs.all {
-				v, result := u.copyVersion(e), Loser
+				v := u.copyVersion(e)
+				result := Loser
 				if v.HasWrite(lacks) {
 					result = s.PutIfNewer(v, position)
 				}

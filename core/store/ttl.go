@@ -23,7 +23,8 @@ func (v *Version) SetExpiry(now, at hlc.Time) {
 	notes := v.Metadata()
 	notes.Expires = at
 	seconds := (at.Millis() - now.Millis() + 999) / 1000
-	v.Notes, v.TTL = notes.Encode(), uint32(min(max(1, seconds), math.MaxUint32))
+	v.Notes = notes.Encode()
+	v.TTL = uint32(min(max(1, seconds), math.MaxUint32))
 }
 
 // ExpiredBy reports whether v is a value that has expired at the time now.
@@ -70,7 +71,8 @@ func (s *Store) Expire(now hlc.Time, limit int, position uint64, expired func(*V
 	if s.due == 0 || s.due > now {
 		return
 	}
-	s.due, limit = 0, limit*8
+	s.due = 0
+	limit = limit * 8
 	for _, st := range s.tables.all {
 		for limit > 0 && st.expiring.Len() > 0 && st.expiring.earliestExpiry() <= now {
 			e := st.expiring.items[0].entry

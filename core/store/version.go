@@ -107,7 +107,8 @@ func AppendVersion(buf []byte, v *Version) []byte {
 	buf = codec.AppendUint(buf, v.Dot.Seq)
 	buf = causal.AppendPacked(buf, v.Context)
 	flags := len(buf)
-	if buf = AppendDeletedAndTTL(buf, v.Deleted, v.TTL); v.HasMetadataOrSystemKey() {
+	buf = AppendDeletedAndTTL(buf, v.Deleted, v.TTL)
+	if v.HasMetadataOrSystemKey() {
 		buf[flags] |= flagMetadata
 		buf = codec.AppendBytes(buf, v.Notes)
 	}

@@ -98,7 +98,8 @@ func (s *Store) scanArrivals(cursor uint64, slots *shard.Set, since uint64, limi
 			if a.entry == nil {
 				continue
 			}
-			if limit--; limit < 0 || !yield(a.entry) {
+			limit--
+			if limit < 0 || !yield(a.entry) {
 				return cursorOf(at, a.number), false
 			}
 		}

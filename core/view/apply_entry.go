@@ -53,7 +53,8 @@ func (c *Configuration) derive(index uint64, edit func(*pendingConfig) Outcome) 
 	if draft.startsEpoch {
 		draft.Epoch = draft.nextEpoch
 	}
-	outcome.Index, outcome.Epoch = index, draft.Epoch
+	outcome.Index = index
+	outcome.Epoch = draft.Epoch
 	if i := draft.MemberOf(draft.requester); i >= 0 {
 		draft.Members[i].LastOutcome = outcome
 	}
@@ -123,7 +124,8 @@ func (o Remove) execute(c *pendingConfig) Outcome {
 // hands over its data first.
 func (c *pendingConfig) removeMember(i int, unreachable []IncarnationID) Outcome {
 	m := &c.Members[i]
-	down, others := slices.Contains(unreachable, m.Life), unreachable
+	down := slices.Contains(unreachable, m.Life)
+	others := unreachable
 	if down {
 		others = nil // the member is down itself, so another owner that is down is enough to keep the data
 	}
@@ -229,6 +231,8 @@ func (c *pendingConfig) closeAssignment(a *Assignment) {
 		return
 	}
 	a.Fixed = a.Stage < Serving
-	a.Stage, a.Target, a.Round = Closed, false, c.nextEpoch
+	a.Stage = Closed
+	a.Target = false
+	a.Round = c.nextEpoch
 	c.startEpoch()
 }

@@ -96,7 +96,9 @@ func AppendBootstrapProposal(buf []byte, f BootstrapProposal) []byte {
 func ReadBootstrapProposal(r *codec.Reader) BootstrapProposal {
 	f := BootstrapProposal{ShardCount: int(r.UintMax(shard.MaxShards))}
 	if f.ShardCount == 0 {
-		if f.MinRelease, f.ShardCount = readRelease(r), int(r.UintMax(shard.MaxShards)); !f.MinRelease.Enables(release.ShardLogs) {
+		f.MinRelease = readRelease(r)
+		f.ShardCount = int(r.UintMax(shard.MaxShards))
+		if !f.MinRelease.Enables(release.ShardLogs) {
 			r.Fail()
 		}
 	}

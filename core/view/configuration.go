@@ -150,7 +150,8 @@ func (c *Configuration) computeDerivedFields() {
 	c.Shards = make([]Shard, len(slots))
 	for i := range c.Shards {
 		s := &c.Shards[i]
-		s.ID, s.Slots = shard.ID(i+1), slots[i]
+		s.ID = shard.ID(i + 1)
+		s.Slots = slots[i]
 		for k := range c.Assignments {
 			if a := &c.Assignments[k]; a.Slots.Intersects(&s.Slots) {
 				s.Replicas = append(s.Replicas, a.Replica)
@@ -159,7 +160,8 @@ func (c *Configuration) computeDerivedFields() {
 	}
 	for i := range c.Members {
 		m := &c.Members[i]
-		m.Replica, m.Shard = 0, 0
+		m.Replica = 0
+		m.Shard = 0
 		if a := c.interimAssignment(m.Life); a != nil {
 			m.Replica = a.Replica
 			s := &c.Shards[a.Shard-1]
@@ -169,7 +171,8 @@ func (c *Configuration) computeDerivedFields() {
 		if a == nil {
 			continue
 		}
-		m.Replica, m.Shard = a.Replica, a.Shard
+		m.Replica = a.Replica
+		m.Shard = a.Shard
 		s := &c.Shards[a.Shard-1]
 		s.Members = append(s.Members, i)
 		if a.Stage == Serving {

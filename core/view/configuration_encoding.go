@@ -77,7 +77,8 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 		buf = codec.AppendUint(buf, r.Epoch)
 		buf = causal.AppendCoverage(buf, r.Have)
 	}
-	if buf = codec.AppendUint(buf, c.Rounds); version == configurationVersion {
+	buf = codec.AppendUint(buf, c.Rounds)
+	if version == configurationVersion {
 		return buf
 	}
 	buf = codec.AppendUint(codec.AppendUint(buf, uint64(c.MinRelease)), uint64(c.UpgradedAt))
@@ -86,7 +87,8 @@ func AppendConfiguration(buf []byte, c *Configuration) []byte {
 		buf = appendShardLog(buf, &c.Logs[i])
 	}
 	for i := 0; version >= locationsVersion && i < len(c.Members); i++ {
-		if buf = AppendLocation(buf, c.Members[i].Location); version >= restoringVersion {
+		buf = AppendLocation(buf, c.Members[i].Location)
+		if version >= restoringVersion {
 			buf = codec.AppendBool(buf, c.Members[i].Restoring)
 		}
 	}
@@ -129,7 +131,8 @@ func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint
 	if version := r.Byte(); version < configurationVersion || version > lastBackupVersion {
 		r.Fail()
 	}
-	cluster, index = token.ClusterID(r.Fixed64()), r.Uint()
+	cluster = token.ClusterID(r.Fixed64())
+	index = r.Uint()
 	if r.Err() != nil {
 		return 0, 0
 	}
@@ -138,7 +141,8 @@ func ReadClusterIDAndIndex(r *codec.Reader) (cluster token.ClusterID, index uint
 
 // ReadConfiguration decodes the output of AppendConfiguration. It returns nil if the reader has failed.
 func ReadConfiguration(r *codec.Reader) *Configuration {
-	c, header := new(Configuration), *r
+	c := new(Configuration)
+	header := *r
 	c.Cluster, c.Index = ReadClusterIDAndIndex(r)
 	copy(c.Secret[:], r.Raw(len(c.Secret)))
 	c.Epoch = r.Uint()
@@ -168,8 +172,11 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 		c.Reports = append(c.Reports, ReportedProgress{Life: IncarnationID(r.Fixed64()), Epoch: r.Uint(), Have: causal.ReadCoverage(r)})
 	}
 	version := header.Byte()
-	if c.Rounds = r.Uint(); version >= shardLogsVersion {
-		if c.MinRelease, c.UpgradedAt = readRelease(r), hlc.Time(r.Uint()); !c.HasShardLogs() {
+	c.Rounds = r.Uint()
+	if version >= shardLogsVersion {
+		c.MinRelease = readRelease(r)
+		c.UpgradedAt = hlc.Time(r.Uint())
+		if !c.HasShardLogs() {
 			r.Fail()
 		}
 		for n := r.Count(8); n > 0 && r.Err() == nil; n-- {
@@ -177,7 +184,8 @@ func ReadConfiguration(r *codec.Reader) *Configuration {
 		}
 	}
 	for i := 0; version >= locationsVersion && i < len(c.Members); i++ {
-		c.Members[i].Location, c.Members[i].Restoring = ReadLocation(r), version >= restoringVersion && r.Bool()
+		c.Members[i].Location = ReadLocation(r)
+		c.Members[i].Restoring = version >= restoringVersion && r.Bool()
 	}
 	if version >= partsVersion {
 		c.readRestores(r)
@@ -214,7 +222,9 @@ func makeSliceWithCappedCapacity[T any](n int) []T { return make([]T, 0, min(n, 
 func (c *Configuration) isConsistent() bool {
 	shards := c.Layout.Count()
 	for i := range c.Assignments {
-		if a := &c.Assignments[i]; a.Shard == 0 || a.Stage != Closed && !a.Target && int(a.Shard) > shards || a.Replica >= c.NextReplica || a.Target && c.Target == nil {
+		a := &c.Assignments[i]
+		hasBadShard := a.Shard == 0 || a.Stage != Closed && !a.Target && int(a.Shard) > shards
+		if hasBadShard || a.Replica >= c.NextReplica || a.Target && c.Target == nil {
 			return false
 		}
 	}
@@ -330,7 +340,9 @@ func readAssignment(r *codec.Reader) Assignment {
 	}
 	a.Finals = readFinals(r, a.Slots)
 	ready := a.Stage == Learning || a.Stage == Prepared
-	if a.Stage > Interim || a.Stage == Prepared && !a.Target || a.Target && !ready || (a.Dead || a.Fixed) && a.Stage != Closed || len(a.Finals) > 0 && !a.Fixed {
+	hasBadStage := a.Stage > Interim || a.Stage == Prepared && !a.Target || a.Target && !ready
+	hasBadEnd := (a.Dead || a.Fixed) && a.Stage != Closed || len(a.Finals) > 0 && !a.Fixed
+	if hasBadStage || hasBadEnd {
 		r.Fail()
 	}
 	return a

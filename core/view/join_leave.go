@@ -10,7 +10,8 @@ import (
 // apply admits a joining node as a member. The entry names the incarnation that the node replaces. So if an earlier
 // incarnation lost its data before it joined, its delayed entry cannot displace the current one.
 func (e Enter) apply(c *pendingConfig) Outcome {
-	i, known := c.MemberAt(e.Address), c.MemberOf(e.Life)
+	i := c.MemberAt(e.Address)
+	known := c.MemberOf(e.Life)
 	switch {
 	case c.HasStandIn(i) && known == i+1 && e.Instead == c.Members[i].Life:
 		c.promoteStandInOf(i)

@@ -112,7 +112,8 @@ func spreadOverZones(locations []Location, homes []shard.ID, up, count int) {
 // dealShards deals the members to the shards in the order of their locations, which divides every zone and every region
 // evenly. It reports whether the first up members are divided evenly as well, and moves them only in that case.
 func dealShards(locations []Location, homes []shard.ID, up, count int) bool {
-	places, reachable := make(map[Location][]shard.ID), make([]int, count)
+	places := make(map[Location][]shard.ID)
+	reachable := make([]int, count)
 	sorted := slices.SortedFunc(slices.Values(locations), func(a, b Location) int {
 		return cmp.Or(strings.Compare(a.Region, b.Region), strings.Compare(a.Zone, b.Zone))
 	})
@@ -123,7 +124,8 @@ func dealShards(locations []Location, homes []shard.ID, up, count int) bool {
 	for i, l := range locations[up:] {
 		home := slices.MaxFunc(places[l], func(a, b shard.ID) int { return reachable[a-1] - reachable[b-1] })
 		at := slices.Index(places[l], home)
-		homes[up+i], places[l] = home, slices.Delete(places[l], at, at+1)
+		homes[up+i] = home
+		places[l] = slices.Delete(places[l], at, at+1)
 		reachable[home-1]--
 	}
 	if slices.Max(reachable) > slices.Min(reachable)+1 {
@@ -139,7 +141,8 @@ func dealShards(locations []Location, homes []shard.ID, up, count int) bool {
 	}
 	for _, i := range moving {
 		l := locations[i]
-		homes[i], places[l] = places[l][0], places[l][1:]
+		homes[i] = places[l][0]
+		places[l] = places[l][1:]
 	}
 	return true
 }

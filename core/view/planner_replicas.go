@@ -127,7 +127,9 @@ func (p *planner) release(m *Member) {
 	others := slices.DeleteFunc(slices.Clone(s.Serving), func(i int) bool { return &p.Members[i] == m })
 	keepsCopies := len(p.membersWhere(others, p.isReliable)) >= p.ReplicaCount
 	keepsQuorum := 2*len(p.membersWhere(others, p.isUp)) > len(others)
-	awaitsSeal := slices.ContainsFunc(p.Logs, func(l ShardLog) bool { return l.Stage == Closed && !l.Fixed && l.Slots.Intersects(&s.Slots) })
+	awaitsSeal := slices.ContainsFunc(p.Logs, func(l ShardLog) bool {
+		return l.Stage == Closed && !l.Fixed && l.Slots.Intersects(&s.Slots)
+	})
 	if keepsCopies && keepsQuorum && !awaitsSeal {
 		p.offerAdvance(StepRelease, m, s.ID)
 	}

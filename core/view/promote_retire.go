@@ -265,6 +265,7 @@ func (c *pendingConfig) retireClosedReplicasInSlots(component *shard.Set) {
 		// A node's progress report counts only for the slots that it had when it made the report. It may since have
 		// dropped the other slots, and been assigned them again without their data.
 		held := c.assignedSlotsAsOf(r.Life, r.Epoch)
-		r.Have = r.Have.RestrictToSlots(&held).RemoveReplicas(func(replica causal.ReplicaID) bool { return c.searchAssignment(replica) == nil })
+		isUnassigned := func(replica causal.ReplicaID) bool { return c.searchAssignment(replica) == nil }
+		r.Have = r.Have.RestrictToSlots(&held).RemoveReplicas(isUnassigned)
 	}
 }

@@ -89,7 +89,8 @@ func (c *Configuration) reshardCandidates(reachable []string) (up, down []reshar
 		}
 		s := reshardCandidate{incarnation: m.Life, member: m}
 		if a := c.currentAssignment(m.Life); a != nil {
-			s.home, s.stage = a.Shard, a.Stage
+			s.home = a.Shard
+			s.stage = a.Stage
 		}
 		if slices.Contains(reachable, m.Address) && !c.HasStandIn(i) {
 			up = append(up, s)

@@ -89,7 +89,8 @@ func (e Upgrade) apply(c *pendingConfig) Outcome {
 		return Outcome{}
 	}
 	hadLogs := c.HasShardLogs()
-	c.MinRelease, c.UpgradedAt = e.Release, e.Time
+	c.MinRelease = e.Release
+	c.UpgradedAt = e.Time
 	c.startEpoch()
 	c.replaceShardLogs()
 	for i := range c.Logs {

@@ -236,12 +236,14 @@ func ReadWrite(data []byte) (w Write, err error) {
 		w.Changes[i] = ReadChangeOfKey(&r)
 	}
 	if r.Remaining() > 0 {
-		if w.Client = r.String(); w.Client == "" && r.Remaining() == 0 {
+		w.Client = r.String()
+		if w.Client == "" && r.Remaining() == 0 {
 			r.Fail()
 		}
 	}
 	if r.Remaining() > 0 {
-		if w.Credential = r.Fixed64(); w.Credential == 0 {
+		w.Credential = r.Fixed64()
+		if w.Credential == 0 {
 			r.Fail()
 		}
 	}
@@ -267,7 +269,8 @@ func AppendChangeOfKey(buf []byte, c *Change) []byte {
 	case Put, Acquire:
 		buf = codec.AppendUint(codec.AppendBytes(buf, c.Value), uint64(c.TTL))
 	case Add:
-		if buf = codec.AppendBool(codec.AppendInt(buf, c.Amount), c.Bounds != nil); c.Bounds != nil {
+		buf = codec.AppendBool(codec.AppendInt(buf, c.Amount), c.Bounds != nil)
+		if c.Bounds != nil {
 			buf = codec.AppendInt(codec.AppendInt(buf, c.Bounds.Min), c.Bounds.Max)
 		}
 	case Amend:
@@ -301,20 +304,24 @@ func ReadChangeOfKey(r *codec.Reader) Change {
 	c := Change{Key: r.String(), Action: Action(r.Byte())}
 	switch c.Action {
 	case Put, Acquire:
-		c.Value, c.TTL = r.Bytes(), uint32(r.UintMax(math.MaxUint32))
+		c.Value = r.Bytes()
+		c.TTL = uint32(r.UintMax(math.MaxUint32))
 	case Add:
-		if c.Amount = r.Int(); r.Bool() {
+		c.Amount = r.Int()
+		if r.Bool() {
 			c.Bounds = &Bounds{Min: r.Int(), Max: r.Int()}
 		}
 		if c.Amount > MaxCount || c.Amount < -MaxCount {
 			r.Fail()
 		}
 	case Amend:
-		c.Insert, c.Remove = readElements(r), readElements(r)
+		c.Insert = readElements(r)
+		c.Remove = readElements(r)
 	case Wait, Leave:
 		c.Ticket = r.UintMax(MaxTicket)
 	case Touch:
-		if c.TTL = uint32(r.UintMax(math.MaxUint32)); c.TTL == 0 {
+		c.TTL = uint32(r.UintMax(math.MaxUint32))
+		if c.TTL == 0 {
 			r.Fail()
 		}
 	case Check, Delete:
@@ -336,7 +343,9 @@ func ReadChangeOfKey(r *codec.Reader) Change {
 	if c.Action == Put {
 		c.KeepTTL = expires
 	} else if expires {
-		if c.TTL, c.Refresh = uint32(r.UintMax(math.MaxUint32)), r.Bool(); c.TTL == 0 || !c.IsUpdate() {
+		c.TTL = uint32(r.UintMax(math.MaxUint32))
+		c.Refresh = r.Bool()
+		if c.TTL == 0 || !c.IsUpdate() {
 			r.Fail()
 		}
 	}

@@ -136,8 +136,9 @@ const (
 func (s Status) String() string {
 	names := [...]string{
 		"invalid", "found", "not found", "created", "replaced", "deleted", "answered", "waiting", "uncovered", "moved",
-		"bad token", "unsatisfied", "shard down", "overloaded", "forming", "refused", "no shard", "no answer", "declined", "no majority", "rolled back", "outcome unknown", "unfinished", "disk full", "unconfirmed", "condition not met",
-		"unfit", "id reused", "earlier release", "busy", "invalid write", "late",
+		"bad token", "unsatisfied", "shard down", "overloaded", "forming", "refused", "no shard", "no answer",
+		"declined", "no majority", "rolled back", "outcome unknown", "unfinished", "disk full", "unconfirmed",
+		"condition not met", "unfit", "id reused", "earlier release", "busy", "invalid write", "late",
 	}
 	return names[min(int(s), len(names)-1)]
 }
@@ -280,7 +281,8 @@ func (b *Reply) read(r *codec.Reader) {
 // readShared is like read, but Value points into the input.
 func (b *Reply) readShared(r *codec.Reader) {
 	b.readOriginalFields(r)
-	b.Have, b.Expires = bytes.Clone(r.Bytes()), hlc.Time(r.Uint())
+	b.Have = bytes.Clone(r.Bytes())
+	b.Expires = hlc.Time(r.Uint())
 }
 
 // readOriginalFields leaves Value pointing into the input.
@@ -289,7 +291,10 @@ func (b *Reply) readOriginalFields(r *codec.Reader) {
 	b.Status = Status(r.Byte())
 	b.Value = r.Bytes()
 	b.Context = causal.ReadPacked(r)
-	b.Clock, b.Dot, b.Count, b.Reason = hlc.Time(r.Uint()), readDot(r), r.Uint(), r.String()
+	b.Clock = hlc.Time(r.Uint())
+	b.Dot = readDot(r)
+	b.Count = r.Uint()
+	b.Reason = r.String()
 	if b.Status == 0 || b.Status == StatusUnconfirmed || b.Status == StatusUnfit || b.Status == StatusTooOld || b.Status >= statusEnd {
 		r.Fail()
 	}

@@ -125,7 +125,8 @@ func readLegacyReply(r *codec.Reader) *Reply {
 	if b.Status != StatusAnswered {
 		b.Expires = hlc.Time(b.Count) // Count keeps the value too, because programs written against 0.3.0 read it there
 	} else if b.Reason != "" {
-		b.Reason, b.Have = "", []byte(b.Reason)
+		b.Have = []byte(b.Reason)
+		b.Reason = ""
 	}
 	return b
 }

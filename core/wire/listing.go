@@ -155,9 +155,11 @@ func ReadListing(data []byte) (l Listing, err error) {
 	if more == 0 {
 		r.Fail()
 	}
-	l.Decisions, l.Records = more&listingDecisions != 0, more&listingRecords != 0
+	l.Decisions = more&listingDecisions != 0
+	l.Records = more&listingRecords != 0
 	if more&listingKeys != 0 {
-		if l.Keys = r.Strings(); len(l.Keys) == 0 {
+		l.Keys = r.Strings()
+		if len(l.Keys) == 0 {
 			r.Fail()
 		}
 	}
@@ -165,12 +167,15 @@ func ReadListing(data []byte) (l Listing, err error) {
 		l.Since = &ChangesSince{Epoch: r.Uint(), Vector: causal.ReadVector(&r, nil), Expired: hlc.Time(r.Uint()), Wait: r.Bool()}
 	}
 	if more&listingRange != 0 {
-		if l.End, l.Reverse = r.String(), r.Bool(); l.End == "" && !l.Reverse {
+		l.End = r.String()
+		l.Reverse = r.Bool()
+		if l.End == "" && !l.Reverse {
 			r.Fail()
 		}
 	}
 	if more&listingScale != 0 {
-		if l.Scale = int(r.UintMax(1 << 30)); l.Scale == 0 {
+		l.Scale = int(r.UintMax(1 << 30))
+		if l.Scale == 0 {
 			r.Fail()
 		}
 	}
@@ -350,7 +355,9 @@ func readEntry(r *codec.Reader) (e Entry, ok bool) {
 	case entryNone, entryPending, entryTraces:
 		return Entry{}, false
 	case entryChanged, entryDeleted:
-		e.Deleted, e.Clock, e.Dot = kind == entryDeleted, hlc.Time(r.Uint()), readDot(r)
+		e.Deleted = kind == entryDeleted
+		e.Clock = hlc.Time(r.Uint())
+		e.Dot = readDot(r)
 		if !e.Deleted {
 			e.Expires = hlc.Time(r.Uint())
 		}
@@ -365,12 +372,14 @@ func readEntry(r *codec.Reader) (e Entry, ok bool) {
 		e.Expires = hlc.Time(r.Uint())
 	case entryPlain:
 	case entryExpires:
-		if e.Expires = hlc.Time(r.Uint()); e.Expires == 0 {
+		e.Expires = hlc.Time(r.Uint())
+		if e.Expires == 0 {
 			r.Fail()
 		}
 	default:
 		r.Fail()
 	}
-	e.Key, e.Value = r.Bytes(), r.Bytes()
+	e.Key = r.Bytes()
+	e.Value = r.Bytes()
 	return e, r.Err() == nil
 }

@@ -75,8 +75,11 @@ func (b *Welcome) read(r *codec.Reader) {
 	b.Challenge = r.Fixed64()
 	copy(b.Key[:], r.Raw(len(b.Key)))
 	b.View, b.ShardCount = readViewAndShardCount(r)
-	if b.Formed = r.Bool(); b.Formed {
-		b.Store, b.Decides, b.Missing = bytes.Clone(r.Bytes()), r.Bool(), r.String()
+	b.Formed = r.Bool()
+	if b.Formed {
+		b.Store = bytes.Clone(r.Bytes())
+		b.Decides = r.Bool()
+		b.Missing = r.String()
 	} else if r.Remaining() > 0 {
 		b.Location = view.ReadLocation(r)
 		isLastFieldSet := b.Location != view.Location{}

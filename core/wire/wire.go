@@ -307,14 +307,19 @@ func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte
 	if v := r.Byte(); v != Version && r.Err() == nil {
 		return 0, nil, &VersionError{Theirs: v}
 	}
-	if k = kind(r.Byte()); k == 0 {
+	k = kind(r.Byte())
+	if k == 0 {
 		r.Fail()
 	}
-	m.Cluster, m.Epoch = token.ClusterID(r.Fixed64()), r.Uint()
-	m.From, m.To = view.IncarnationID(r.Fixed64()), view.IncarnationID(r.Fixed64())
-	if m.Route = nil; k == kindRelayed {
+	m.Cluster = token.ClusterID(r.Fixed64())
+	m.Epoch = r.Uint()
+	m.From = view.IncarnationID(r.Fixed64())
+	m.To = view.IncarnationID(r.Fixed64())
+	m.Route = nil
+	if k == kindRelayed {
 		m.Route = readRoute(&r, lastRoute)
-		if k = kind(r.Byte()); k == 0 || k == kindRelayed {
+		k = kind(r.Byte())
+		if k == 0 || k == kindRelayed {
 			r.Fail()
 		}
 	}

@@ -21,7 +21,8 @@ type Replica struct {
 // have. It returns the version that must replace the local one, or nil. If one side has yet to receive a write of the
 // key, or the verdict depends on a cold value (see NeededValues), decided is false.
 func (r *Replica) judge(theirs *store.Version, have causal.Vector) (repair *store.Version, decided bool) {
-	slot, watermark := shard.SlotOf(theirs.Key), r.Watermark.Clock
+	slot := shard.SlotOf(theirs.Key)
+	watermark := r.Watermark.Clock
 	mine, _ := r.Store.Lookup(theirs.Key)
 	switch {
 	case mine != nil && isSame(mine, theirs):

@@ -58,7 +58,10 @@ func (t *transaction) commitAtHome(homeKey string, home, other *keyGroup, locked
 	part := hidden.Step{Changes: t.changesOf(other)}
 	proposal := NewDecision(t.try, &part, locked)
 	step := t.whole
-	step.Kind, step.Attempt, step.Changes, step.Applied = hidden.Commit, t.try, t.changesOf(home), t.appliedAt(other)
+	step.Kind = hidden.Commit
+	step.Attempt = t.try
+	step.Changes = t.changesOf(home)
+	step.Applied = t.appliedAt(other)
 	step.Proposal = hidden.Decision{Outcome: proposal.Outcome, Large: proposal.Large}
 	for _, i := range indexesByKey(part.Changes) {
 		step.Proposal.Keys = append(step.Proposal.Keys, part.Changes[i].Key)

@@ -118,12 +118,14 @@ func (t *transaction) respondWithDecision(d *hidden.Decision, r Result) {
 		fingerprint = hidden.PrintOf(t.Changes)
 	}
 	repeated := d.Attempt.Nonce != t.try.Nonce
-	if repeated && (d.Print != fingerprint || d.Digest.Contradicts(t.digest)) { // a redacted recording alters even the fingerprint of this attempt
+	// A redacted recording alters even the fingerprint of this attempt.
+	if repeated && (d.Print != fingerprint || d.Digest.Contradicts(t.digest)) {
 		t.respondToClient(Result{Status: wire.StatusReused, Reason: Reused})
 		return
 	}
 	outcome := outcomeOf(d, t.Changes)
-	if outcome.Repeated = repeated; repeated {
+	outcome.Repeated = repeated
+	if repeated {
 		t.note(Replayed)
 	}
 	switch {

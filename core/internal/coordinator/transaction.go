@@ -85,11 +85,14 @@ func (t *transaction) attempt() {
 	if t.ID == "" {
 		binary.BigEndian.PutUint64(id[:], t.try.Nonce)
 	}
-	if t.try.Decision = hidden.DecisionKey(home, id); t.whole.Call.Exists() {
+	t.try.Decision = hidden.DecisionKey(home, id)
+	if t.whole.Call.Exists() {
 		t.try.Decision = t.whole.Call.DecisionKey(home)
 	}
-	if t.Alone = t.Alone || !c.HasShardLogs() && !t.NeedsQuorum(); t.Alone {
-		if t.try.Arbiter = t.in.Arbiter; t.try.Arbiter == 0 {
+	t.Alone = t.Alone || !c.HasShardLogs() && !t.NeedsQuorum()
+	if t.Alone {
+		t.try.Arbiter = t.in.Arbiter
+		if t.try.Arbiter == 0 {
 			t.respondToClient(Result{Status: wire.StatusShardDown})
 			return
 		}
@@ -112,7 +115,8 @@ func (t *transaction) attempt() {
 		left := len(t.groups)
 		for i := range t.groups {
 			t.prepare(&t.groups[i], false, func() {
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					t.judge()
 				}
 			})
@@ -164,7 +168,8 @@ func (t *transaction) prepare(g *keyGroup, waits bool, then func()) {
 	step := &hidden.Step{Kind: hidden.Lock, Attempt: t.try, Waits: waits, Senior: waits && t.tries > 2 && t.in.enables(release.SeniorLocks)}
 	if t.Alone { // an owner has to know the arbiter
 		context.Epoch = max(context.Epoch, t.in.Configuration.Epoch)
-		step.Kind, step.Change = hidden.Prepare, t.Changes[g.indexes[0]]
+		step.Kind = hidden.Prepare
+		step.Change = t.Changes[g.indexes[0]]
 	} else {
 		step.Changes = t.changesOf(g)
 	}
@@ -195,7 +200,8 @@ func (t *transaction) prepareInTurn(i int) {
 // judge continues an attempt once all its requests to prepare keys have returned.
 func (t *transaction) judge() {
 	outcome := wire.Outcome{Effects: make([]wire.Effect, len(t.Changes))}
-	failure, refusal := wire.Outcome{Failed: len(t.Changes)}, Result{}
+	failure := wire.Outcome{Failed: len(t.Changes)}
+	refusal := Result{}
 	for _, g := range t.groups {
 		part, _ := wire.ReadOutcome(g.result.Value)
 		switch {
@@ -204,7 +210,8 @@ func (t *transaction) judge() {
 				outcome.Effects[i] = part.Effects[k]
 			}
 		case g.result.Status == wire.StatusUnmet && part.Failed < len(g.indexes):
-			if part.Failed = g.indexes[part.Failed]; part.Failed < failure.Failed {
+			part.Failed = g.indexes[part.Failed]
+			if part.Failed < failure.Failed {
 				failure = part
 			}
 		case refusal.Status == 0, g.result.Status == wire.StatusOverloaded: // another attempt would add to the load
@@ -254,7 +261,8 @@ func (t *transaction) giveWay(r Result) {
 	again := isBrief || r.Status == wire.StatusUnknown || t.doubt && !r.rejectsKey() && !t.leavesRetryToClient(&r)
 	if r.Status == wire.StatusNoMajority && !t.Alone && !t.NeedsQuorum() {
 		t.note(WithoutQuorum)
-		t.Alone, again = true, true
+		t.Alone = true
+		again = true
 	}
 	switch {
 	case again && t.tries == 1 && t.in.Now < t.until:

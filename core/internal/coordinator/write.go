@@ -38,7 +38,8 @@ type write struct {
 func NewWrite(config *Config, now time.Duration, request wire.Write, seen causal.Context, copies Copies) *Task {
 	w := &write{Write: request, follows: seen.Clone(), copies: copies}
 	w.Task = Task{config: config, begin: w.start, seen: seen.Clone(), until: now + 2*config.ForwardTimeout}
-	if w.isTransaction = len(w.Changes) > 1; w.isTransaction {
+	w.isTransaction = len(w.Changes) > 1
+	if w.isTransaction {
 		w.home = shard.SlotOf(w.homeKey())
 	}
 	if w.ID != "" {
@@ -80,7 +81,8 @@ func (w *write) sendSingleKeyWrite() {
 	change := &w.Changes[0]
 	step := &hidden.Step{Kind: hidden.Apply, Change: *change}
 	if w.ID != "" {
-		if w.identify(step, change.Key); w.Client != "" && step.Digest != (hidden.Digest{}) {
+		w.identify(step, change.Key)
+		if w.Client != "" && step.Digest != (hidden.Digest{}) {
 			step.OldID = hidden.IDOf(change.Key, w.ID)
 		}
 	}
@@ -92,7 +94,8 @@ func (w *write) sendSingleKeyWrite() {
 	if w.decided && step.Digest != (hidden.Digest{}) {
 		step.Attempt.Time = w.attemptTime()
 	}
-	w.send(Request{Key: change.Key, Step: step, Context: w.follows, Command: w.decided, Copies: w.copies, IsWhole: true}, w.handleSingleKeyResult)
+	request := Request{Key: change.Key, Step: step, Context: w.follows, Command: w.decided, Copies: w.copies, IsWhole: true}
+	w.send(request, w.handleSingleKeyResult)
 }
 
 // identify sets the fields of step that the write's record needs. home is the write's home key. It sets only
@@ -100,12 +103,16 @@ func (w *write) sendSingleKeyWrite() {
 func (w *write) identify(step *hidden.Step, home string) {
 	client := ""
 	if w.in.enables(release.RecordDigests) {
-		client, step.Digest, step.Brief = w.Client, w.digest, w.ID == "" || strings.HasPrefix(w.ID, wire.GeneratedIDPrefix)
+		client = w.Client
+		step.Digest = w.digest
+		step.Brief = w.ID == "" || strings.HasPrefix(w.ID, wire.GeneratedIDPrefix)
 	}
 	if w.ID != "" {
-		step.ID, step.Print = hidden.ClientIDOf(client, home, w.ID), w.print
+		step.ID = hidden.ClientIDOf(client, home, w.ID)
+		step.Print = w.print
 	}
-	if step.KnowsStreams = step.Brief && w.in.enables(release.IdempotencyStreams); step.KnowsStreams {
+	step.KnowsStreams = step.Brief && w.in.enables(release.IdempotencyStreams)
+	if step.KnowsStreams {
 		step.Call = hidden.StreamCallOf(w.ID)
 	}
 	step.Deadline = min(step.Call.End, cmp.Or(w.Deadline, step.Call.End))
@@ -156,12 +163,14 @@ func (w *write) handleSingleKeyResult(r Result) {
 	switch outdated := w.recordResult(&r); {
 	case outdated && !w.gone && w.retry(w.sendSingleKeyWrite):
 	case !w.decided && foundExpiringValue(&r):
-		w.RequireQuorum, w.follows = true, w.seen.Clone()
+		w.RequireQuorum = true
+		w.follows = w.seen.Clone()
 		w.sendSingleKeyWrite()
 	case r.Status.RevealsState():
 		w.respondWithOutcome(r)
 	case w.canOmitKey(&r):
-		w.respondToClient(Result{Status: wire.StatusTooOld, Reason: r.Reason + ". The clients of release 0.6.0 and later need fewer records"})
+		reason := r.Reason + ". The clients of release 0.6.0 and later need fewer records"
+		w.respondToClient(Result{Status: wire.StatusTooOld, Reason: reason})
 	case r.rejectsKey() || !w.doubt, w.leavesRetryToClient(&r):
 		w.respondToClient(r)
 	case w.ID != "" && w.retryAfter(r.LateAt, w.sendSingleKeyWrite): // or a plain attempt could overwrite later writes
@@ -213,16 +222,19 @@ func (w *write) respondWithOutcome(r Result) {
 	}
 	switch {
 	case failed:
-		r.Status, r.Reason = outcome.Effects[0].Status, ""
+		r.Status = outcome.Effects[0].Status
+		r.Reason = ""
 		if r.Status == wire.StatusUnfit {
-			r.Reason = w.Changes[min(outcome.Failed, len(w.Changes)-1)].UnfitReason(outcome.Effects[0].Value, w.config.MaxSetBytes) + NothingWritten
+			change := &w.Changes[min(outcome.Failed, len(w.Changes)-1)]
+			r.Reason = change.UnfitReason(outcome.Effects[0].Value, w.config.MaxSetBytes) + NothingWritten
 		}
 	case r.Status != wire.StatusUnconfirmed:
 		r.Status = wire.StatusAnswered
 	}
 	if !r.Merged && w.in.Configuration != nil {
 		w.seen.Vector = w.in.Configuration.RemoveRetiredReplicas(w.seen.Vector, w.seen.Epoch)
-		r.Context, r.Merged = causal.Pack(w.seen), true
+		r.Context = causal.Pack(w.seen)
+		r.Merged = true
 	}
 	w.respondToClient(r)
 }

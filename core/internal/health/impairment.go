@@ -49,12 +49,15 @@ func (p *peer) isBeyondLossyLinks() bool {
 // others may simply be down.
 func (m *Monitor) updateImpairments(now time.Duration) {
 	isDirect, isConnected := m.reachesMajority()
-	m.isolated, m.cutOff, m.least = !isConnected, false, math.MaxInt
+	m.isolated = !isConnected
+	m.cutOff = false
+	m.least = math.MaxInt
 	for i := 0; i < len(m.peers) && m.isolated && !m.cutOff; i++ {
 		m.cutOff = m.peers[i].isBeyondLossyLinks()
 	}
 	for i := range m.peers {
-		p, impairment := &m.peers[i], 0
+		p := &m.peers[i]
+		impairment := 0
 		switch {
 		case i != m.self:
 			if p.report != nil && (p.Neighbor || p.report.Outranked) { // other reports are not kept up to date
@@ -77,7 +80,8 @@ func (m *Monitor) updateImpairments(now time.Duration) {
 		if impairment >= Margin != (p.impairment >= Margin) {
 			p.changedAt = now
 		}
-		p.impairment, m.least = impairment, min(m.least, impairment)
+		p.impairment = impairment
+		m.least = min(m.least, impairment)
 	}
 	m.worse = m.IsWorseThanAny(m.self)
 }

@@ -91,17 +91,24 @@ func New(config Config, now time.Duration, members []Member, self int, old *Moni
 		p := &m.peers[i]
 		*p = peer{in: inbound{heardAt: now, beatAt: now}, inContact: true, heardAt: now, since: now, changedAt: now}
 		if was := old.find(member.Life); was >= 0 {
-			if *p = old.peers[was]; member.Neighbor && !p.Neighbor {
+			*p = old.peers[was]
+			if member.Neighbor && !p.Neighbor {
 				p.in.beatAt = max(p.in.beatAt, now)
 			}
 		}
-		p.Member, p.links, p.wayBack = member, nil, nil // its relays may have left
+		p.Member = member
+		p.links = nil
+		p.wayBack = nil // its relays may have left
 	}
 	for i := range m.peers {
 		m.index(&m.peers[i])
 	}
 	if old != nil {
-		m.disk, m.memoryShort, m.lowDisk, m.stalled, m.report = old.disk, old.memoryShort, old.lowDisk, old.stalled, old.report
+		m.disk = old.disk
+		m.memoryShort = old.memoryShort
+		m.lowDisk = old.lowDisk
+		m.stalled = old.stalled
+		m.report = old.report
 		m.reads = old.reads
 	}
 	return m
@@ -210,11 +217,13 @@ func (m *Monitor) Resume(now time.Duration) {
 	clear(m.reviewAt)
 	for i := range m.peers {
 		p := &m.peers[i]
-		if p.since = now; p.inContact {
+		p.since = now
+		if p.inContact {
 			p.heardAt = now
 		}
 		if p.in.quality != wire.LinkSilent {
-			p.in.heardAt, p.in.beatAt = now, max(p.in.beatAt, now)
+			p.in.heardAt = now
+			p.in.beatAt = max(p.in.beatAt, now)
 		}
 	}
 }
@@ -345,14 +354,23 @@ func (m *Monitor) Check(now time.Duration) error {
 
 func (m *Monitor) updateReport() {
 	own := m.peers[m.self].impairment
-	r := wire.Health{Links: m.badLinks[:0], SyncLatency: m.config.latencyOf(m.diskLevel()), Impairment: uint8(own), Isolated: m.isolated, LowDisk: m.lowDisk, Stalled: m.stalled}
+	r := wire.Health{
+		Links:       m.badLinks[:0],
+		SyncLatency: m.config.latencyOf(m.diskLevel()),
+		Impairment:  uint8(own),
+		Isolated:    m.isolated,
+		LowDisk:     m.lowDisk,
+		Stalled:     m.stalled,
+	}
 	for i := range m.peers {
 		p := &m.peers[i]
-		if r.Outranked = r.Outranked || p.Sibling && p.impairment+Margin <= own; p.direct() != wire.LinkGood {
+		r.Outranked = r.Outranked || p.Sibling && p.impairment+Margin <= own
+		if p.direct() != wire.LinkGood {
 			r.Links = append(r.Links, wire.Link{Peer: p.Life, In: p.in.quality, Out: p.out})
 		}
 	}
-	if m.badLinks = r.Links; r.Impairment == 0 && len(r.Links) == 0 {
+	m.badLinks = r.Links
+	if r.Impairment == 0 && len(r.Links) == 0 {
 		m.report = nil
 	} else if !isSameReport(&r, m.report) {
 		r.Links = append([]wire.Link(nil), r.Links...)

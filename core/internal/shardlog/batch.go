@@ -105,9 +105,12 @@ func (b Batch) Full() bool {
 // Append appends the batch to the log, unless it is empty, and stores the results in r.
 func (b Batch) Append(r *Ready) {
 	r.reset()
-	if b.log.ready, r.Log = r, b.log.id; b.log.building != nil {
+	b.log.ready = r
+	r.Log = b.log.id
+	if b.log.building != nil {
 		if l := b.log; l.reachedEntry <= l.applied {
-			l.reachedEntry, l.reached = l.building.ID, l.replica.Reached()
+			l.reachedEntry = l.building.ID
+			l.reached = l.replica.Reached()
 		}
 		b.log.appendEntry()
 	}

@@ -37,7 +37,8 @@ func (l *Log) applyEntry(e *wire.LogEntry) {
 			delete(l.overlay, key)
 		}
 	}
-	l.applied, l.appliedTime = e.ID, e.Time
+	l.applied = e.ID
+	l.appliedTime = e.Time
 	if termOf(e.ID) == l.term {
 		l.endBackOff()
 		if l.role == leader {
@@ -76,14 +77,16 @@ func (l *Log) skipTransferredEntries() {
 	}
 	l.stepDown() // another leader has committed entries
 	if termOf(applied) > l.term {
-		if l.enterTerm(termOf(applied), 0); l.canTransfer() {
+		l.enterTerm(termOf(applied), 0)
+		if l.canTransfer() {
 			l.lookForLeader() // or its next command would depose that leader
 		}
 	}
 	if termOf(applied) == l.term && l.leader != 0 { // a node that knows no leader would depose a working one
 		l.endBackOff()
 	}
-	l.applied, l.ready.Skipped = applied, applied
+	l.applied = applied
+	l.ready.Skipped = applied
 	if len(l.entries) > 0 && l.entries[0].Prev != applied {
 		l.truncate(0)
 	}

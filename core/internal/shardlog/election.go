@@ -37,7 +37,12 @@ func (v *voterState) record(ack *wire.LogAck) {
 // enterTerm makes this node a follower in a later term, and persists its vote.
 func (l *Log) enterTerm(term uint64, vote view.IncarnationID) {
 	l.stepDown()
-	l.term, l.vote, l.leader, l.pending, l.ackDue, l.repairAt = term, vote, 0, nil, false, 0
+	l.term = term
+	l.vote = vote
+	l.leader = 0
+	l.pending = nil
+	l.ackDue = false
+	l.repairAt = 0
 	l.firstBarrier = 0
 	l.persistVote()
 	l.backOff()
@@ -152,14 +157,16 @@ func (l *Log) campaign() stage {
 // campaignIfDue starts or continues an election if the log needs a leader. A node that sees no quorum does not
 // campaign, so it cannot disturb the others when it returns from a partition.
 func (l *Log) campaignIfDue() {
-	now, isUrgent := l.in.Now, false
+	now := l.in.Now
+	isUrgent := false
 	if l.AvailableLeader() == 0 {
 		isUrgent = l == l.open && l.in.Unevaluated || l.wanted || l.hasWork() && l.PreferredCandidate() == l.life
 	} else if l.role == follower && l.rareBranch("shard_log.campaign") {
 		isUrgent = true
 	}
 	if !isUrgent && !l.hasWork() || l.in.Stopping || !l.isQuorumAvailable(l.ShardLog) || l.IsUnfit() {
-		l.due, l.wanted = 0, false
+		l.due = 0
+		l.wanted = false
 		return
 	}
 	l.endObsoleteBackOff()
@@ -182,7 +189,9 @@ func (l *Log) campaignIfDue() {
 	if needsNewTerm {
 		l.replica.Note(Campaigned)
 		l.enterTerm(l.term+1, l.life)
-		l.role, l.wanted, l.voters = candidate, false, make([]voterState, len(l.Voters))
+		l.role = candidate
+		l.wanted = false
+		l.voters = make([]voterState, len(l.Voters))
 		l.voters[l.self].granted = true
 	}
 	l.due = now + l.config.RetryInterval/4 + l.jitter(l.config.RetryInterval/4)

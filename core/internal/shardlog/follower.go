@@ -12,7 +12,10 @@ import (
 // receiveAppend handles a message from the leader of the current term.
 func (l *Log) receiveAppend(from view.IncarnationID, a *wire.LogAppend) {
 	l.stepDown()
-	l.leader, l.due, l.wanted, l.commit = from, 0, false, max(l.commit, a.Commit)
+	l.leader = from
+	l.due = 0
+	l.wanted = false
+	l.commit = max(l.commit, a.Commit)
 	if a.Barrier != 0 { // the response does not wait for a sync, so it must not acknowledge entries
 		l.observeBarrier(a.Barrier)
 		l.replica.Send(from, l.savedAt, &wire.LogAck{LogHeader: l.header(), Barrier: a.Barrier, Have: l.appliedInSlots()})

@@ -72,7 +72,8 @@ func (l *Log) replicate() stage {
 		l.stepDown()
 		return (*Log).follow
 	}
-	if l.updateGroup(); l.group.deadline == 0 && l.beginBarrierIfNeeded() {
+	l.updateGroup()
+	if l.group.deadline == 0 && l.beginBarrierIfNeeded() {
 		return (*Log).confirm // this node may be a quorum by itself
 	}
 	if l.announced < l.applied && len(l.Voters) > 3 { // otherwise the followers commit on append
@@ -130,7 +131,8 @@ func (l *Log) beginBarrierIfNeeded() bool {
 		return false
 	}
 	l.lastBarrier++
-	l.barrier, l.due = l.lastBarrier, l.in.Now+l.config.RetryInterval/4
+	l.barrier = l.lastBarrier
+	l.due = l.in.Now + l.config.RetryInterval/4
 	l.observeBarrier(l.barrier)
 	l.sendToFollowers(l.barrier, nil)
 	return true
@@ -231,7 +233,8 @@ func (l *Log) resendIfDue() {
 	repeats := l.due != 0 && l.appendedAt <= l.in.Durable // otherwise the first copy is still waiting for the sync
 	l.due = l.in.Now + l.config.RetryInterval/4
 	for _, e := range l.entries {
-		if l.due += time.Duration(sizeOf(e)) * l.config.ResendPerByte; repeats {
+		l.due += time.Duration(sizeOf(e)) * l.config.ResendPerByte
+		if repeats {
 			l.sendToFollowers(0, e)
 		}
 	}

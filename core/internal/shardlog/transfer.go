@@ -56,7 +56,8 @@ func (l *Log) reviewLeadership() {
 	l.nextReview = now + l.config.HeartbeatInterval/8
 	self := l.replica.Voter(l.life)
 	if l.isUnfit(self) {
-		if successor := l.PreferredCandidate(); successor != l.life && self.SteadyFor >= l.config.HeartbeatInterval*3/2 { // the others need an interval to find that their disks are slow too
+		// The others need an interval to find that their disks are slow too.
+		if successor := l.PreferredCandidate(); successor != l.life && self.SteadyFor >= l.config.HeartbeatInterval*3/2 {
 			l.transfer = transfer{successor: successor, deadline: now + l.config.RetryInterval/4, isUrgent: true}
 		}
 		return
@@ -77,7 +78,8 @@ func (l *Log) reviewLeadership() {
 	successor := l.PreferredCandidate()
 	if v := l.replica.Voter(successor); v.Preferred && min(v.SteadyFor, now-max(l.termBegan, l.returnedAt)) >= base<<l.returns {
 		l.beginTransfer(successor)
-		l.returnedAt, l.returns = now, min(l.returns+1, maxReturnDoublings)
+		l.returnedAt = now
+		l.returns = min(l.returns+1, maxReturnDoublings)
 	}
 }
 
