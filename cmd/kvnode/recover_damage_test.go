@@ -279,6 +279,10 @@ func TestRecoverWithCopyFromBeforeReshard(t *testing.T) {
 	}
 	old := c.snapshot(t, 0)
 	c.write(t, 0, "PUT", "/key-value-store-shard/reshard", `{"shard-count":2}`)
+	// Only a retirement shows that the copy is outdated. It follows the response, and drops the other shard's keys.
+	for i := range c.Addresses {
+		c.until(t, i, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).Keys < 20 })
+	}
 	for i := range 20 {
 		c.write(t, 0, "DELETE", fmt.Sprint(keysPath, i, "?w=all"), "")
 	}
