@@ -56,17 +56,21 @@ func (w *responseWriter) WriteHeader(status int) {
 		return
 	}
 	w.status, w.responseBuffers = status, responseBuffersPool.Get().(*responseBuffers)
-	w.hasLength, w.hasType, w.closes = false, false, false
+	w.hasLength = false
+	w.hasType = false
+	w.closes = false
 	head := appendStatusLine(w.head[:0], status)
 	for _, field := range w.header.sorted() {
 		name, values := field.name, field.values
 		switch name {
 		case "Content-Length":
-			if w.hasLength = true; !w.hasBody() {
+			w.hasLength = true
+			if !w.hasBody() {
 				continue
 			}
 		case "Content-Type":
-			if w.hasType = true; status == http.StatusNotModified {
+			w.hasType = true
+			if status == http.StatusNotModified {
 				continue
 			}
 		case "Connection":
@@ -119,13 +123,16 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 
 // finish sends the rest of the response, and reports whether the connection stays open.
 func (w *responseWriter) finish(now time.Time) bool {
-	if w.WriteHeader(http.StatusOK); !w.sent {
+	w.WriteHeader(http.StatusOK)
+	if !w.sent {
 		w.writeBuffered(now)
 	}
 	if cap(w.body) <= maxPooled {
 		responseBuffersPool.Put(w.responseBuffers)
 	}
-	w.status, w.responseBuffers, w.sent = 0, nil, false
+	w.status = 0
+	w.responseBuffers = nil
+	w.sent = false
 	w.header.reset()
 	w.storage.reset()
 	return w.err == nil && !w.closes
