@@ -24,6 +24,7 @@ func (l *Log) Append(forget bool, records []core.Record, position core.Position)
 	l.end = position
 	switch {
 	case !l.postponed:
+		l.pending.urgentAppends++
 		l.wakeWriterLocked()
 	case first && !l.wanted:
 		l.postponeTimer.Reset(maxPostpone)
@@ -60,6 +61,7 @@ func (l *Log) wakeWriterLocked() {
 }
 
 // busyGroupRecords is the number of records in one group commit at which the log is considered to be under load.
+// So is a log with concurrent writers, however small their group is.
 const busyGroupRecords = 16
 
 // runCommitLoop is the group commit loop. The records appended during one commit form the next group.
@@ -77,7 +79,7 @@ func (l *Log) runCommitLoop() {
 			l.store.fail(err)
 			return
 		}
-		busy = len(g.records) >= busyGroupRecords
+		busy = g.urgentAppends > 1 || len(g.records) >= busyGroupRecords
 		g.reset()
 		l.mu.Lock()
 		l.durable = position

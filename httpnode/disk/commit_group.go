@@ -22,6 +22,8 @@ type commitGroup struct {
 	keepsImports bool // with forget: except for unfinished imports
 	records      []core.Record
 
+	urgentAppends int // the calls that were not postponed
+
 	// If forget is set, earlier holds the records that preceded it, and the position after them. They are committed
 	// first, so that they are set aside too: their writes are acknowledged when the group is durable.
 	earlier   []core.Record
@@ -52,6 +54,7 @@ func (g *commitGroup) reset() {
 	}
 	g.forget = false
 	g.earlier = nil
+	g.urgentAppends = 0
 }
 
 // addToBatch adds the group's records, and the log position after them, to an empty Pebble batch. Records with one-byte
