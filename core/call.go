@@ -7,6 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -160,7 +161,7 @@ type callResult struct {
 	overBudget bool // with wire.StatusFull: there is no room for the idempotency record
 }
 
-func (r *callResult) isWrite() bool { return apply.IsWrite(r.status) }
+func (r *callResult) isWrite() bool { return coordinator.IsWrite(r.status) }
 
 // resultOf returns a reply as a result that waits for the position after.
 func resultOf(reply *apply.Reply, after Position) callResult {

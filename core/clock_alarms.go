@@ -13,6 +13,11 @@ import (
 // maxDurationMillis is the longest time.Duration in milliseconds, about 292 years.
 const maxDurationMillis = int64(math.MaxInt64 / time.Millisecond)
 
+// saturatedDuration converts milliseconds to the nearest time.Duration.
+func saturatedDuration(millis int64) time.Duration {
+	return time.Duration(min(max(millis, -maxDurationMillis), maxDurationMillis)) * time.Millisecond
+}
+
 // alarmIfLocalClockWrong raises an alarm, once, when the local clock is wrong.
 func (c *clockTracker) alarmIfLocalClockWrong() {
 	wasReported := c.reported
@@ -34,7 +39,7 @@ func (c *clockTracker) reportedError() time.Duration {
 	if !c.reported {
 		return 0
 	}
-	return time.Duration(min(max(c.local-c.inUse, -maxDurationMillis), maxDurationMillis)) * time.Millisecond
+	return saturatedDuration(c.local - c.inUse)
 }
 
 // maxClockLead is how far a write's timestamp may be ahead of the wall clock before the node raises an alarm.
@@ -42,7 +47,7 @@ const maxClockLead = time.Minute
 
 // hybridClockLead returns how far the hybrid clock is ahead of the wall clock, or zero if it is not ahead.
 func (c *clockTracker) hybridClockLead() time.Duration {
-	return time.Duration(min(max(0, c.clock.Highest().Millis()-c.wall), maxDurationMillis)) * time.Millisecond
+	return saturatedDuration(max(0, c.clock.Highest().Millis()-c.wall))
 }
 
 // observeWriteTimestamp advances the hybrid clock past the timestamp of a replicated write. If that puts the clock far

@@ -174,13 +174,16 @@ func (c *clockTracker) chooseWallTime() {
 // isLocalClockWrong reports whether this node uses the time of other members instead of its own wall clock.
 func (c *clockTracker) isLocalClockWrong() bool { return c.inUse != c.local }
 
+// localMillis returns the time of this node's wall clock, even if it is wrong.
+func (c *clockTracker) localMillis() int64 { return c.local + c.mono.Milliseconds() }
+
 // passedMillis returns the lower bound on the present time.
 func (c *clockTracker) passedMillis() int64 { return c.bounds.earliest + c.mono.Milliseconds() }
 
 // agreedMillis is like passedMillis, but returns the local time if that is about the same.
 func (c *clockTracker) agreedMillis() int64 {
 	if isWithinSlack(c.local, c.bounds.earliest) {
-		return c.local + c.mono.Milliseconds()
+		return c.localMillis()
 	}
 	return c.passedMillis()
 }
@@ -243,14 +246,14 @@ func (c *clockTracker) latestMillis() int64 {
 	if c.bounds.isBounded() {
 		return c.upperMillis()
 	}
-	return max(c.wall, c.local+c.mono.Milliseconds())
+	return max(c.wall, c.localMillis())
 }
 
 // startMillis is like latestMillis, but returns the local time if that is slightly later. After the members' clocks have
 // been corrected, their bounds may lag by clockSlack, and those of this node by as much again.
 func (c *clockTracker) startMillis() int64 {
 	if lag := c.local - c.bounds.latest; lag > 0 && lag <= 2*clockSlack {
-		return c.local + c.mono.Milliseconds()
+		return c.localMillis()
 	}
 	return c.latestMillis()
 }
@@ -266,7 +269,7 @@ func (c *clockTracker) dispute() time.Duration {
 	if !c.settled || !c.bounds.isBounded() || c.bounds.width() < maxUncertainty.Milliseconds() {
 		return 0
 	}
-	return time.Duration(min(c.bounds.width(), maxDurationMillis)) * time.Millisecond
+	return saturatedDuration(c.bounds.width())
 }
 
 // confirmedWallTime returns the wall time of this Step, or zero while no majority has bounded it.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 )
 
@@ -119,7 +120,7 @@ func (q *commandQueue) addToEntry(batch shardlog.Batch, c *call, r *apply.Result
 func (q *commandQueue) updateQueues(c *call, r *apply.Result) {
 	switch {
 	case c.step == nil || c.step.Kind == hidden.Apply:
-		if len(r.Writes) > 0 && apply.IsWrite(r.Reply.Status) {
+		if len(r.Writes) > 0 && coordinator.IsWrite(r.Reply.Status) {
 			q.contests.noteWrite(c.key)
 		}
 	case r.Locks > 0 && !c.step.Waits: // later attempts bypass the window, so they could keep it full

@@ -36,10 +36,8 @@ func (e *expiryClock) now() hlc.Time {
 
 // nowFor returns the time up to which keys have expired for a request with the given context.
 func (e *expiryClock) nowFor(context *causal.Context) hlc.Time {
-	if e.expiresByTimestamps() {
-		return max(e.now(), context.Clock)
-	}
-	return max(e.now(), context.ReachedTime())
+	times := apply.Times{Passed: e.now(), ByTimestamps: e.expiresByTimestamps()}
+	return times.PassedFor(apply.Plain, context)
 }
 
 // times returns this node's knowledge of the present.

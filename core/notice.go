@@ -53,7 +53,7 @@ func (nx *noticeExchange) announceShutdown() {
 // clock. The notice carries the local wall clock uncorrected, since the receiver counts each member's own clock.
 func (nx *noticeExchange) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
 	notice := &wire.Notice{
-		Wall:     uint64(max(0, nx.clocks.local+nx.mono.Milliseconds())),
+		Wall:     uint64(max(0, nx.clocks.localMillis())),
 		Stamp:    nx.currentClockStamp(),
 		Sent:     peerTime,
 		Asked:    wantReply,

@@ -144,10 +144,7 @@ func (v *replicaVerifier) receive(from int, epoch uint64, response *wire.Mismatc
 		}
 	}
 	id := peerRequestID{sender: v.incarnationOf(from), number: response.ID}
-	var tied []store.Version
-	for _, mine := range v.localReplica().NeededValues(response.Versions) {
-		tied = append(tied, *mine)
-	}
+	tied := v.localReplica().NeededValues(response.Versions)
 	if !v.ties.awaitsValues(id, tied, retry) {
 		v.compare(from, response)
 	}

@@ -186,7 +186,7 @@ func (l *Log) acknowledgeOnBehalfOfDeadVoters(dead, rest []ID) {
 	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {
 		if slices.Contains(rest, ID(id)) {
 			match = min(match, progress.Match)
-			found = found + 1
+			found++
 		}
 	})
 	l.node.WithProgress(func(id uint64, _ raft.ProgressType, progress tracker.Progress) {

@@ -98,8 +98,8 @@ func (f *Bootstrapper) NewHello(index int, challenge uint64) *wire.Hello {
 	}
 	p := &f.peers[index]
 	p.challenge = challenge
-	p.hellos = p.hellos + 1
-	p.unanswered = p.unanswered + 1
+	p.hellos++
+	p.unanswered++
 	return &wire.Hello{Address: f.view[f.self], Challenge: challenge, View: f.view, ShardCount: f.shardCount}
 }
 

@@ -36,9 +36,9 @@ const (
 // keyOffset is the offset of the key's length in entry.data.
 const keyOffset = 1
 
-func (e *entry) isDeleted() bool       { return e.data[0]&entryDeleted != 0 }
-func (e *entry) hasMetadata() bool     { return e.data[0]&entryHasMetadata != 0 }
-func (e *entry) inTombstoneList() bool { return e.data[0]&entryInTombstoneList != 0 }
+func (e *entry) isDeleted() bool       { return e.has(entryDeleted) }
+func (e *entry) hasMetadata() bool     { return e.has(entryHasMetadata) }
+func (e *entry) inTombstoneList() bool { return e.has(entryInTombstoneList) }
 func (e *entry) expires() bool         { return e.expiry >= 0 }
 
 func (e *entry) has(flag byte) bool { return e.data[0]&flag != 0 }

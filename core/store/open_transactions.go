@@ -20,6 +20,10 @@ type openTransactions struct {
 // intentPrefixLen is the length of an intent's system key without the client's key. It includes the kind and a nonce.
 const intentPrefixLen = shard.SystemKeyPrefixLen + 1 + 8
 
+func isIntentKey(key string) bool {
+	return SystemKeyKind(key) == KindIntent && len(key) >= intentPrefixLen
+}
+
 // decodeOpen returns the contents of the unresolved system keys.
 func (h *systemKeys) decodeOpen() *openTransactions {
 	if len(h.unresolved) == 0 {
@@ -40,7 +44,7 @@ func (h *systemKeys) decodeOpen() *openTransactions {
 		}
 	}
 	for _, v := range open.versions {
-		if SystemKeyKind(v.Key) == KindIntent && len(v.Key) >= intentPrefixLen {
+		if isIntentKey(v.Key) {
 			open.keys = append(open.keys, v.Key[intentPrefixLen:])
 		}
 	}
@@ -105,7 +109,7 @@ func (s *Store) IntentsOn(key string) iter.Seq[*Version] {
 			return
 		}
 		for _, v := range st.open.versions {
-			isOnKey := SystemKeyKind(v.Key) == KindIntent && len(v.Key) >= intentPrefixLen && v.Key[intentPrefixLen:] == key
+			isOnKey := isIntentKey(v.Key) && v.Key[intentPrefixLen:] == key
 			if isOnKey && !yield(v) {
 				return
 			}

@@ -236,8 +236,8 @@ func (s *slotTable) checkInvariants() error {
 		}
 		live += oneIfLive(e.isDeleted())
 		if !shard.IsSystemKey(e.key()) {
-			bytes = bytes + e.memory()
-			inTombstones = inTombstones + e.tombstoneMemory()
+			bytes += e.memory()
+			inTombstones += e.tombstoneMemory()
 		}
 	}
 	for _, e := range s.deleted {

@@ -129,8 +129,8 @@ func (h *systemKeys) checkInvariants(s *slotTable) error {
 		v := e.version()
 		v.Key = string(e.key())
 		records.add(&v)
-		all = all + 1
-		live = live + oneIfLive(e.isDeleted())
+		all++
+		live += oneIfLive(e.isDeleted())
 		if isOpenTransaction(SystemKeyKind(v.Key), &v) {
 			open++
 			if !slices.Contains(h.unresolved, e) {

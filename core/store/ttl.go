@@ -72,7 +72,7 @@ func (s *Store) Expire(now hlc.Time, limit int, position uint64, expired func(*V
 		return
 	}
 	s.due = 0
-	limit = limit * 8
+	limit *= 8
 	for _, st := range s.tables.all {
 		for limit > 0 && st.expiring.Len() > 0 && st.expiring.earliestExpiry() <= now {
 			e := st.expiring.items[0].entry

@@ -48,12 +48,12 @@ func (r *Replica) judge(theirs *store.Version, have causal.Vector) (repair *stor
 
 // NeededValues returns the local versions whose values must be resident to judge a sibling's versions. There are none
 // unless a loss of data has given two writes the same dot and timestamp.
-func (r *Replica) NeededValues(versions []store.Version) (needed []*store.Version) {
+func (r *Replica) NeededValues(versions []store.Version) (needed []store.Version) {
 	for i := range versions {
 		theirs := &versions[i]
 		mine, _ := r.Store.Lookup(theirs.Key)
 		if mine != nil && compareWrites(mine, theirs) == 0 && !isSame(mine, theirs) {
-			needed = append(needed, mine)
+			needed = append(needed, *mine)
 		}
 	}
 	return needed

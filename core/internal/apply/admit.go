@@ -115,7 +115,7 @@ func (e *evaluation) admitBesideIntents(next []store.Version) bool {
 // record of its stream. Neither may do so to store previous values.
 func (e *evaluation) admitRecord(addsData bool, effects ...wire.Effect) bool {
 	previous := previousBytes(effects)
-	changesKey := slices.ContainsFunc(effects, func(f wire.Effect) bool { return IsWrite(f.Status) })
+	changesKey := slices.ContainsFunc(effects, func(f wire.Effect) bool { return coordinator.IsWrite(f.Status) })
 	mustGoOn := changesKey && !addsData && previous == 0
 	if e.in.Records == Free || mustGoOn {
 		return true

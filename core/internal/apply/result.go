@@ -155,9 +155,6 @@ func (r *Reply) describeWithoutValue(status wire.Status, v *store.Version) {
 	}
 }
 
-// IsWrite reports whether a status means that a key was written.
-func IsWrite(s wire.Status) bool { return s >= wire.StatusCreated && s <= wire.StatusDeleted }
-
 // EncodeOutcome returns the value of the reply to a step on one key.
 func EncodeOutcome(effect *wire.Effect, repeated bool) []byte {
 	return wire.AppendOutcome(nil, &wire.Outcome{Repeated: repeated, Effects: []wire.Effect{*effect}})

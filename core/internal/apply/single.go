@@ -4,6 +4,7 @@ import (
 	"hash/crc32"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/merge"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -29,7 +30,7 @@ func (e *evaluation) writeKey(change *wire.Change) {
 	if effect.Status == wire.StatusUnmet && effect.Value != nil {
 		e.out.LostTo = current.Version
 	}
-	writes := IsWrite(effect.Status)
+	writes := coordinator.IsWrite(effect.Status)
 	if !e.admitChange(change, current, &effect) || hasID && !e.admitRecord(e.addsData, effect) {
 		return
 	}

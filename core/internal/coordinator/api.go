@@ -113,9 +113,10 @@ func (r *Result) rejectsKey() bool {
 	return r.Status == wire.StatusReused || r.Status == wire.StatusLate
 }
 
-func (r *Result) isWrite() bool { return isWriteStatus(r.Status) }
+func (r *Result) isWrite() bool { return IsWrite(r.Status) }
 
-func isWriteStatus(s wire.Status) bool { return s >= wire.StatusCreated && s <= wire.StatusDeleted }
+// IsWrite reports whether a status means that a key was written.
+func IsWrite(s wire.Status) bool { return s >= wire.StatusCreated && s <= wire.StatusDeleted }
 
 // Event is a rare event in a task.
 type Event uint8

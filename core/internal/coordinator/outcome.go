@@ -78,7 +78,7 @@ func outcomeOf(d *hidden.Decision, changes []wire.Change) wire.Outcome {
 // timestamp, which its idempotency record keeps.
 func setWrittenRevisions(effects []wire.Effect, timestamp hlc.Time) {
 	for i := range effects {
-		if isWriteStatus(effects[i].Status) {
+		if IsWrite(effects[i].Status) {
 			effects[i].Revision = timestamp
 		}
 	}
@@ -140,7 +140,7 @@ func (t *transaction) respondWithDecision(d *hidden.Decision, r Result) {
 			failure := &outcome.Effects[0]
 			failure.Value = now.Value
 			failure.Revision = 0
-			if now.Status == wire.StatusFound && t.in.Configuration.Enables(release.Revisions) {
+			if now.Status == wire.StatusFound && t.in.enables(release.Revisions) {
 				failure.Revision = now.Clock
 			}
 			t.respondWithOutcome(Result{Value: wire.AppendOutcome(nil, &outcome)})

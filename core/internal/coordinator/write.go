@@ -213,7 +213,7 @@ func (w *write) respondWithOutcome(r Result) {
 	outcome, _ := wire.ReadOutcome(r.Value)
 	outcome.Committed = w.decided || len(w.Changes) > 1 && !w.Alone
 	failed := len(outcome.Effects) > 0 && outcome.Effects[0].Failed()
-	hasRevisions := !failed && w.in.Configuration.Enables(release.Revisions)
+	hasRevisions := !failed && w.in.enables(release.Revisions)
 	if hasRevisions {
 		setWrittenRevisions(outcome.Effects, r.Clock)
 	}
