@@ -129,7 +129,7 @@ func (l *Loader) advance() bool {
 	l.startRepairs()
 	for class := range l.lanes {
 		l.admitWaits(&l.lanes[class])
-		l.startReads(&l.lanes[class])
+		l.startReads(&l.lanes[Class(class).ofReads()])
 	}
 	return l.resumeWaits()
 }

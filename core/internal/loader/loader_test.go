@@ -20,6 +20,14 @@ func TestWaitsShareARead(t *testing.T) {
 	r.wantIdle()
 }
 
+func TestReadsStartInTheSameStep(t *testing.T) {
+	for class := range classes {
+		r := newRig(t, roomy)
+		r.start(class, "a")
+		r.wantInFlight(1, 0)
+	}
+}
+
 func TestWorkThatNeedsMoreKeepsItsPlace(t *testing.T) {
 	r := newRig(t, 1)
 	first := r.start(Point, "a")
