@@ -42,7 +42,8 @@ func newTransferReceiver(e *nodeEnv) *transfer.Receiver {
 	c := &e.config
 	return transfer.NewReceiver(transfer.Config{
 		ChunkBytes: c.ChunkBytes, PartBytes: c.Limits.PartBytes, WindowBytes: c.transferWindow(), Pulls: c.Limits.Pulls,
-		Queue: c.CopyPause, RetryInterval: c.RetryInterval,
+		ExtraBytes: min(transfer.HeldWindows*c.transferWindow(), c.Limits.WindowBytes-c.transferWindow()),
+		Queue:      c.CopyPause, RetryInterval: c.RetryInterval,
 	}, e.boot>>1) // responses to an earlier boot must match no pull: that boot's data may be lost
 }
 
@@ -52,7 +53,7 @@ const windowsPerBudget = 8
 
 func (c *Config) hasStoreBudget() bool { return c.StoreBytes > 0 && !c.Volatile }
 
-// transferWindow returns the size of the largest window of an incoming transfer.
+// transferWindow returns the memory that is reserved for the window of an incoming transfer.
 func (c *Config) transferWindow() int {
 	if !c.hasStoreBudget() {
 		return c.Limits.WindowBytes
@@ -120,7 +121,7 @@ func (tm *transferManager) input() transfer.Input {
 	}
 	return transfer.Input{
 		Now: tm.mono, Applied: tm.store.Applied(), Links: tm, CanSize: tm.configuration.Enables(release.SizedParts),
-		Busy: unsynced > tm.config.transferWindow(), HasBudget: tm.config.hasStoreBudget(),
+		Busy: unsynced > tm.config.transferWindow(), UnsyncedBytes: unsynced, HasBudget: tm.config.hasStoreBudget(),
 		Fragmented: len(tm.store.Applied()) > tm.holdThreshold(),
 	}
 }

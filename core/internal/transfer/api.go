@@ -13,12 +13,15 @@ import (
 type Config struct {
 	ChunkBytes  int // size of the smallest part, and of those that a pull does not give a size
 	PartBytes   int // size of the largest part
-	WindowBytes int // largest window; the staged slots may take twice as much, and one slot more
+	WindowBytes int // room for a window; the staged slots may take twice as much, and one slot more
+	ExtraBytes  int // how far a window may grow into the room that staged and unsynced data leave unused
 	Pulls       int // pulls in flight in one transfer
 
 	Queue         time.Duration // the queueing delay that the windows aim for; see NewWindow
 	RetryInterval time.Duration
 }
+
+func (c *Config) largestWindow() int { return c.WindowBytes + c.ExtraBytes }
 
 // Kind is the kind of a transfer. A node runs at most one of each, and earlier kinds get the window first.
 type Kind uint8
@@ -52,6 +55,8 @@ type Input struct {
 	// Busy holds back new ranges, because the disk has yet to sync much of the installed data. A transfer still gets
 	// its first pull.
 	Busy bool
+	// UnsyncedBytes is the size of that data.
+	UnsyncedBytes int
 	// HasBudget makes Busy hold back the further parts of slots too. Installed values stay in memory until they are durable,
 	// and the slots in flight may together be larger than the memory of a node that ejects values.
 	HasBudget bool

@@ -65,7 +65,7 @@ func (r *Receiver) count(now time.Duration, t *transfer, f *flight, s *wire.Stat
 		used := min(f.charge, max(bytes, f.size/partsPerWindow)) // bytes that were only expected do not test the link
 		f.link.Remove(f.charge - used)
 		isNew := f.link.BaseRoundTrip() == 0
-		opposite := min(f.link.served-f.served, uint64(r.config.WindowBytes))
+		opposite := min(f.link.served-f.served, uint64(r.config.largestWindow()))
 		f.link.acknowledge(used, now-f.sentAt, int(opposite))
 		if isNew {
 			r.inheritWindow(f.link, now)

@@ -17,11 +17,17 @@ const (
 	// partsPerWindow is the number of parts among which a window is divided, so that the link stays busy while a part is
 	// handled.
 	partsPerWindow = 8
+	// HeldWindows is the room for received data, in units of Config.WindowBytes: two for staged slots, and one for
+	// unsynced ones.
+	HeldWindows = 3
 )
 
 // Pulls calls send for each pull that is due: the repetitions, and new ones as far as the windows allow.
 func (r *Receiver) Pulls(in Input, send func(Pull)) {
-	isFull := r.StagedBytes() > 2*r.config.WindowBytes
+	staged := r.StagedBytes()
+	isFull := staged > 2*r.config.WindowBytes
+	unused := max(0, HeldWindows*r.config.WindowBytes-staged-in.UnsyncedBytes)
+	hasRoom := func(l *link) bool { return l.HasRoom() && l.InFlight() < r.config.WindowBytes+unused }
 	for _, t := range r.transfers {
 		if t == nil {
 			continue
@@ -29,7 +35,7 @@ func (r *Receiver) Pulls(in Input, send func(Pull)) {
 		for i, f := range t.flights {
 			switch {
 			case f.attempts == 0 && in.Busy && in.HasBudget && !f.extended: // the disk must catch up first
-			case f.attempts == 0 && !isFull && (i == 0 || f.link.HasRoom()):
+			case f.attempts == 0 && !isFull && (i == 0 || hasRoom(f.link)):
 				send(r.request(t, f, in, min(len(t.flights)+t.todo.Len(), partsPerWindow)))
 			case f.attempts == 0 && i == 0: // the oldest slot continues alone, and frees its memory first
 				send(r.request(t, f, in, 1))
@@ -41,7 +47,7 @@ func (r *Receiver) Pulls(in Input, send func(Pull)) {
 		for !t.todo.IsEmpty() {
 			l := r.linkTo(t.Source, in.Now)
 			isHeld := in.Busy || isFull || in.Fragmented && t.Kind != Repair && r.transfers[Repair].hasRangesLeft() && !r.isFinishing(t)
-			if t.density.isKnown() && (isHeld || len(t.flights) > 0 && !l.HasRoom() || len(t.flights) >= r.config.Pulls) {
+			if t.density.isKnown() && (isHeld || len(t.flights) > 0 && !hasRoom(l) || len(t.flights) >= r.config.Pulls) {
 				break
 			}
 			r.lastID++
@@ -61,7 +67,7 @@ func (t *transfer) hasRangesLeft() bool {
 // isFinishing reports whether t is a full transfer whose remaining slots fit into one window. Finishing it adds few
 // applied vectors, whereas a repair under steady writes could delay it for a long time.
 func (r *Receiver) isFinishing(t *transfer) bool {
-	return t.Kind == Full && t.density.slotsFor(r.config.WindowBytes, t.todo.Len()) == t.todo.Len()
+	return t.Kind == Full && t.density.slotsFor(r.config.largestWindow(), t.todo.Len()) == t.todo.Len()
 }
 
 // partSize returns the size of a part that is one of parts in the window of l.

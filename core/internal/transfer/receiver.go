@@ -187,7 +187,7 @@ func (r *Receiver) linkTo(source int, now time.Duration) *link {
 	}
 	l := r.links[at]
 	if !r.isInUse(l, now) {
-		l.Window = NewWindow(2*r.config.ChunkBytes, r.config.WindowBytes, r.config.Queue)
+		l.Window = NewWindow(2*r.config.ChunkBytes, r.config.largestWindow(), r.config.Queue)
 	}
 	l.usedAt = now
 	return l

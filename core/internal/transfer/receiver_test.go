@@ -33,6 +33,7 @@ type pair struct {
 	canSize      bool
 	isLossy      bool
 	isDiskBusy   bool // at a node with a budget
+	unsynced     int
 
 	pulls    []*wire.Pull
 	parts    []*wire.State
@@ -81,6 +82,7 @@ func (p *pair) advance() {
 		p.receiver.Start(p.now, transfer.Request{Kind: transfer.Repair, Slots: shard.All()})
 	}
 	in := transfer.Input{Now: p.now, Applied: p.node.Applied(), Links: p, CanSize: p.canSize, Busy: p.isDiskBusy, HasBudget: p.isDiskBusy}
+	in.UnsyncedBytes = p.unsynced
 	p.receiver.Pulls(in, func(pull transfer.Pull) {
 		if pull.NeedsHave {
 			pull.Body.Have = p.node.Applied().MinVector(&pull.Body.Slots)
@@ -227,6 +229,27 @@ func TestLargeSlotsWaitForTheDisk(t *testing.T) {
 	p.catchUp(100)
 	if !p.hasCaughtUp() {
 		t.Error("the transfer does not continue")
+	}
+}
+
+func TestWindowGrowsIntoUnusedRoom(t *testing.T) {
+	config := smallLimits
+	config.WindowBytes /= 4
+	config.ExtraBytes = transfer.HeldWindows * config.WindowBytes
+	for _, unsynced := range []int{0, config.ExtraBytes} {
+		p := newPair(config)
+		p.unsynced = unsynced
+		p.fill(20_000, 150, evenly)
+		most := 0
+		for range 15 {
+			before := p.received
+			p.roundTrip()
+			most = max(most, p.received-before)
+		}
+		hasGrown := most > 2*config.WindowBytes
+		if hasGrown != (unsynced == 0) {
+			t.Errorf("with %d unsynced bytes and room for a window of %d, a round trip has carried %d", unsynced, config.WindowBytes, most)
+		}
 	}
 }
 

@@ -104,8 +104,6 @@ func (s Scenario) scale(seed netsim.Seed) scale {
 	}
 	if s.isCold {
 		chosen.config.StoreBytes = chosen.keys * chosen.valueBytes / 8
-		// The window of a transfer shrinks with the budget. It must still cover a round trip to fill a link.
-		chosen.latency /= 8
 	}
 	return chosen
 }

@@ -58,7 +58,7 @@ var fixedNumbers = []struct {
 	}},
 	{"the size of an index, which does not affect lookup results", []string{"view/configuration.go maxReplicaTableSize", "store/hash_table.go *", "store/key_index.go *Fanout"}},
 	{"the size of a buffer or a cache, which does not affect what is decoded", []string{"wire/health.go readRoute 4", "wire/wire.go Decoder 8"}},
-	{"a share of Config.StoreBytes, which runs vary", []string{"store/ejection.go hotShare", "state_transfer.go windowsPerBudget"}},
+	{"a share of Config.StoreBytes, which runs vary", []string{"store/ejection.go hotShare", "state_transfer.go windowsPerBudget", "internal/transfer/pull.go HeldWindows"}},
 	{"a marker in recordings", []string{"wire/verification.go MatchingSum"}},
 	{"the default of Limits.MinColdBytes", []string{"store/store.go DefaultMinColdBytes"}},
 	{"the memory layout of versions, which runs cannot observe", []string{"store/entry_layout.go *", "store/cold_value.go *"}},
