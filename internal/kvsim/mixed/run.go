@@ -192,7 +192,7 @@ func (s Scenario) validate(c *lab.Case) error {
 			}
 		}
 	}
-	return workload.CheckBytes(changes)
+	return workload.CheckValueTypes(changes)
 }
 
 // withFinalReads returns the operations of a case, followed by reads of the settled cluster: one in each client's

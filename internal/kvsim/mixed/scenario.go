@@ -149,6 +149,7 @@ func (s Scenario) workloadShape(seed netsim.Seed) workload.Shape {
 		Failing: minority, Local: s.Regions > 0 || s.founders() > 6, Transactional: faults.IsAimed(seed), Consistency: s.Consistency,
 		Distant: s.Regions > 0, OnlyProbes: s.sendsOnlyProbes(seed), LateCopies: slices.Contains(s.Modifiers, Deadlines),
 		Revisions: slices.Contains(s.Modifiers, Revisions),
+		Strings:   slices.Contains(s.Modifiers, harness.ColdValues) || slices.Contains(s.Modifiers, harness.ReadFaults),
 	}
 	for node := netsim.MaxNodes; node < s.Nodes; node++ {
 		shape.Hosts = append(shape.Hosts, s.hostOf(node))

@@ -38,6 +38,7 @@ type Shape struct {
 	Transactional bool // many writes are conditional, transactions or repeated
 	LateCopies    bool // many writes on streams are repeated later
 	Revisions     bool // see revisions.go
+	Strings       bool // see strings.go
 	Consistency   Consistency
 }
 
@@ -54,6 +55,7 @@ type generator struct {
 	reads, resets, conditions, transactions, ids, concerns, expiries, windows, resends, touches, largeValues netsim.Ratio
 
 	keys            []string // that operations may write
+	stringKeys      []string
 	reverses        bool
 	puts, additions map[string]int // by key
 }
@@ -73,6 +75,9 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	if shape.Revisions {
 		g.conditions = g.drawPercentage(20, 50)
 		g.largeValues = g.drawPercentage(0, 30)
+	}
+	if shape.Strings {
+		g.stringKeys = g.drawStringKeys()
 	}
 	splits := shape.Failing != 0 && g.Below(2) == 0
 	favorites := []string{pick(&g, Keys()...), pick(&g, "n0", "n1", "s0")}
@@ -330,6 +335,9 @@ func (g *generator) severalKeys(key string) []string {
 // check.
 func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 	c := g.drawBasicChange(key, name, optional)
+	if slices.Contains(g.stringKeys, key) {
+		g.useString(&c, name)
+	}
 	if g.Revisions {
 		g.addRevisionOptions(&c, name)
 	}

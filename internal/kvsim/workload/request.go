@@ -341,6 +341,9 @@ func isValid(c *oracle.Change) bool {
 	if c.Previous && c.Action != oracle.Put && c.Action != oracle.Delete {
 		return false
 	}
+	if c.Action == oracle.Put && quoted {
+		return c.Key[0] != 'l'
+	}
 	switch string(c.Key[0]) + " " + actionWords[c.Action] {
 	case "n put":
 		return n > 0 && n <= oracle.NthCounterPutValue(oracle.MaxResets) && n%oracle.NthCounterPutValue(1) == 0

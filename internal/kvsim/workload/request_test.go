@@ -14,6 +14,7 @@ func generated(seeds int) (all []Request) {
 	for seed := range netsim.Seed(seeds) {
 		shape.Consistency = []Consistency{"", Strong, AllSettings}[seed%3]
 		shape.Revisions = seed%2 == 1
+		shape.Strings = seed%3 == 1
 		for _, o := range Generate(seed, shape) {
 			all = append(all, o.Request.(Request))
 		}

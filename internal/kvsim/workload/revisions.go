@@ -2,7 +2,6 @@ package workload
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -49,18 +48,6 @@ func bytesOf(planned string) string {
 
 // UsesRevisions reports whether the request is one of those that Shape.Revisions adds.
 func (r *Request) UsesRevisions() bool { return r.Delimiter != "" || oracle.NeedsUpgrade(r.Changes) }
-
-// CheckBytes returns an error if changes use a key both for bytes and as a set, which the oracle cannot check.
-func CheckBytes(changes []oracle.Change) error {
-	putsBytes := func(c oracle.Change) bool { return bytesOf(c.Value) != "" }
-	amends := func(c oracle.Change) bool {
-		return c.Key == bytesKey && (c.Action == oracle.Insert || c.Action == oracle.Remove)
-	}
-	if slices.ContainsFunc(changes, putsBytes) && slices.ContainsFunc(changes, amends) {
-		return fmt.Errorf("%s holds bytes, so no write may insert into it or remove from it", bytesKey)
-	}
-	return nil
-}
 
 // addRevisionOptions varies a change of the operation with the given name.
 func (g *generator) addRevisionOptions(c *oracle.Change, name string) {
