@@ -40,9 +40,7 @@ type messageCount struct {
 // countStep counts the work of a server's latest step.
 func (e *effortCounters) countStep(s *Server) {
 	out := &s.Run.Output
-	if s.Input.Kind != core.InputLoaded { // their number depends on the budget
-		e.steps++
-	}
+	e.steps++
 	if len(out.Records) > 0 {
 		e.syncs++
 	}

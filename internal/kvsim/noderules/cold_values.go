@@ -74,8 +74,9 @@ type IdleExcess struct{ Since netsim.Time }
 
 var _ = define(harness.DurabilityRules, harness.Rule{
 	Name: "cold.pins_end_with_work", Spec: 33, Scenario: coldScenario, At: harness.AtStep,
-	Description: "A node without waiting requests, loads and unsynced values does not stay above its budget for a second.",
-	Only:        (*harness.Cluster).HasColdValues,
+	Description: "A node without loads has at most one wait for values per waiting request, and no pins without a wait. " +
+		"If it has no waiting requests or unsynced values either, it does not stay above its budget for a second.",
+	Only: (*harness.Cluster).HasColdValues,
 	Updates: harness.StateUpdates{harness.AtStep: func(r *harness.Run, o *harness.Observation) {
 		s := o.Server
 		idle := harness.ProcessState[IdleExcess](s)
@@ -96,9 +97,24 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 			return fmt.Errorf("%s has been idle since %s, but its values exceed its budget by %d bytes",
 				r.Names[s.Index], harness.FormatSeconds(since), s.ExcessBytes())
 		}
-		return nil
+		return checkLoadWaits(s)
 	},
 })
+
+// checkLoadWaits returns an error if a wait or a pin has outlasted its work. Only requests keep values that have arrived.
+func checkLoadWaits(s *harness.Server) error {
+	continuesAtOnce := s.Run.Output.WakeAt <= s.Input.Mono
+	if continuesAtOnce || s.IsLoading() || s.MayAwaitSibling() {
+		return nil
+	}
+	stats := s.Machine.Stats()
+	hasPins := stats.PinnedKeys != 0 || stats.PinnedBytes != 0
+	if stats.LoadWaits > stats.Waiting || stats.LoadWaits == 0 && hasPins {
+		return fmt.Errorf("%s has no loads and %d waiting requests, but %d waits for values and %d pinned keys of %d bytes",
+			s.Run.Names[s.Index], stats.Waiting, stats.LoadWaits, stats.PinnedKeys, stats.PinnedBytes)
+	}
+	return nil
+}
 
 // coldReads has the waiting reads whose values have been cold.
 type coldReads map[core.RequestID]bool
