@@ -40,6 +40,9 @@ func (r *Run) chooseBudget(boot *netsim.Boot[shell.Packet], c *core.Config) {
 	c.Limits.Ejected = pick(1, 4, 0)
 	c.Limits.LoadBytes = pick(1, 20_000, 0, 0)
 	c.Limits.LoadBatch = pick(1, 2, 0)
+	if r.Rolling.Orderly && hasFault(r.Schedule, readFaultKinds...) {
+		c.Limits.LoadBytes = 0 // as in machineConfig: with a low limit, one hung read gets other requests rejected
+	}
 }
 
 // openDisk prepares a new process for loads. It returns the records for its machine: in their cold form once the

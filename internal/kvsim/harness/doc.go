@@ -22,6 +22,7 @@
 //	rare_branches.go                 forcing the actions that timers and limits usually delay
 //	record_budget.go                 exhausting the budget of idempotency records
 //	cold_values.go, read_faults.go   the budget for values; hung reads and damaged records
+//	unreadable_values.go             the values that no replica can read
 //	initial_members.go               removing or wiping the initial members
 //	rolling_restart.go               rolling restarts
 //	upgrade.go                       upgrades from the formats of the previous release

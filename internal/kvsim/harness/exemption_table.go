@@ -18,7 +18,7 @@ var (
 	disruptions = slices.Concat(kinds{
 		netsim.Partition, netsim.Block, netsim.Bridge, netsim.Isolate, netsim.Loss, netsim.Clog, netsim.Pause, netsim.Crash,
 		netsim.Tear, netsim.FailDisk, netsim.Wipe, netsim.Kill, netsim.FillDisk, netsim.ShortMemory, netsim.FillMemory, netsim.Unmount,
-	}, slowdowns, readFaultKinds)
+	}, slowdowns)
 )
 
 // exemptions holds all exemptions of the invariants. It does not change after initialization.
@@ -71,6 +71,11 @@ var (
 	StopDisturbed = defineExemption(Exemption{
 		Name: "stop-is-disturbed", faults: disruptions, grace: second,
 		description: "During a rolling restart, a request or a handover that overlaps another fault may fail.",
+	})
+	NoReadableCopy = defineExemption(Exemption{
+		Name: "no-readable-copy", faults: readFaultKinds, permanent: true,
+		description: "During a rolling restart, a read may fail while no ready replica can read its value. If a replica lacks " +
+			"that write, a handover or a request that waits for its dependencies may fail too.",
 	})
 	NeedsStoppedNode = defineExemption(Exemption{
 		Name: "needs-a-stopped-node", condition: "a rolling restart", holds: always,

@@ -15,9 +15,10 @@ const readRetryDelay = 100 * milli
 // pendingLoad is a load that the machine has not got back yet.
 type pendingLoad struct {
 	core.Load
-	due    netsim.Time // by the monotonic clock of the process
-	isRead bool
-	draw   netsim.Stream
+	due        netsim.Time // by the monotonic clock of the process
+	isRead     bool
+	hasStalled bool
+	draw       netsim.Stream
 }
 
 // beginLoads starts the loads of a step. Each takes a random time, so they finish in any order. Half of them read the
@@ -66,6 +67,7 @@ func (s *Server) takeFinishedLoad(now netsim.Clock, outbox *shell.Outbox) *core.
 		}
 		if outbox.DiskFails(netsim.FailFiles) {
 			p.due = (now.Mono/readRetryDelay + 1) * readRetryDelay // one event serves all hung loads
+			p.hasStalled = true
 			outbox.Probe(probeLoadStalled)
 			continue
 		}

@@ -53,7 +53,6 @@ type damagedRecords map[string][]byte
 
 // Damage makes the durable record of a key unreadable.
 func (s *Server) Damage(key string) {
-	s.Run.markDisorderly() // as after the loss of a disk, the node that stops may have the only copy
 	SetMapEntry(&s.damaged, VersionKey(key), s.Readable.Durable[VersionKey(key)])
 }
 
@@ -80,6 +79,7 @@ func (s *Server) readDurable(key string, draw *netsim.Stream, outbox *shell.Outb
 	}
 	outbox.Probe(probeLoadFailed)
 	SetMapEntry(&s.failedReads, key, true)
+	SetMapEntry(&s.readFailedAt, key, s.Run.World.Now())
 	return value
 }
 

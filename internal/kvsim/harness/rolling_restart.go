@@ -21,6 +21,7 @@ type rollingRestart struct {
 	AwaitsReady    bool        // a fault is triggered by ProbeReady or probeTurn
 	awaitsAllReady bool        // a fault is triggered by probeTurn, when all nodes are ready
 	next           netsim.Time // earliest time to report probeTurn; zero once reported
+	unreadable     unreadableValues
 }
 
 // newRollingRestart returns the initial state for a fault schedule.
@@ -79,7 +80,7 @@ func (s *Server) advanceRestart(now netsim.Clock, out *shell.Outbox) {
 	}
 	s.batches.flushAt = 0
 	s.flushBatches(now, 0, out)
-	if r.WasDisturbedSince(s.Stopping.Since.At) {
+	if r.WasDisturbedSince(s.Stopping.Since.At) || r.WasStrandedSince(s.Stopping.Since.At) {
 		r.markDisorderly()
 	}
 	RecordDuration(&r.Effort.Times, "to stop", r.World.Now()-s.Stopping.Since.At)

@@ -65,8 +65,9 @@ type Server struct {
 	Readable     ReadableRecords
 	loads        []pendingLoad
 	damaged      damagedRecords
-	failedReads  map[string]bool // by the key of the record
-	fetchesUntil time.Duration   // see MayAwaitSibling
+	failedReads  map[string]bool        // by the key of the record
+	readFailedAt map[string]netsim.Time // likewise; a successful read does not remove an entry
+	fetchesUntil time.Duration          // see MayAwaitSibling
 }
 
 // processTimes records when events last happened to a process.
@@ -222,6 +223,7 @@ func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.M
 	r, input, out := s.Run, &s.Input, &s.Run.Output
 	s.LeaverSilence = s.LongestLeaverSilence(now.Mono.Duration() - input.Mono)
 	s.trackFetches(now)
+	s.trackUnreadableValues()
 	input.Kind, input.Message, r.Received, r.Outbox = kind, message, message, outbox
 	input.Wall, input.Mono = now.Wall/int64(milli), now.Mono.Duration()
 	input.Durable, input.Full, input.Memory = s.Durable, outbox.DiskFull(), shell.MemoryOf(outbox)

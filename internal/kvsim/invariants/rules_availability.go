@@ -110,13 +110,23 @@ func hasCrashed(s *harness.Server) bool {
 	return s != nil && s.Stopping.EndedAt != 0 && !s.Stopping.Asked
 }
 
+// needsUnreadableValue reports whether a failed operation reads or may depend on a value that no replica could read.
+func (r *run) needsUnreadableValue(o *harness.Observation) bool {
+	f := &r.opStates[o.Number]
+	mayHaveWaited := o.Status() == wire.StatusUnsatisfied || f.Outcome == harness.TimedOut
+	if mayHaveWaited && r.WasStrandedSince(f.Invoked) {
+		return true
+	}
+	return f.Request.Op == wire.OpGet && r.WasUnreadableSince(f.Request.Key, f.Invoked)
+}
+
 // mayFailDuringRestart reports whether a ready node may fail an operation during a rolling restart. Requests that need
 // several nodes may be rejected (SPEC §26); sweeps compare the rate of such failures with the last release.
 func (r *run) mayFailDuringRestart(o *harness.Observation) bool {
 	s, f, plan, c := o.Server, &r.opStates[o.Number], &r.plan[o.Number], r.Known.Newest
 	decided := plan.If != unconditional
 	switch member := c.MemberOf(f.Life); {
-	case r.timedOutOnSlowSyncs(o), slices.ContainsFunc(r.Servers, hasCrashed):
+	case r.timedOutOnSlowSyncs(o), slices.ContainsFunc(r.Servers, hasCrashed), r.needsUnreadableValue(o):
 		return true
 	case f.Outcome == harness.Unknown:
 		return r.MayHaveIgnoredForward(f.Invoked) ||

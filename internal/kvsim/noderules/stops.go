@@ -242,7 +242,8 @@ var _ = define(harness.StopsRules, harness.Rule{
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		stop := &o.Server.Stopping
 		took := stop.EndedAt - stop.Since.At
-		if r.Rolling.Orderly && stop.Asked && took >= MaxShutdownTime && !r.WasDisturbedSince(stop.Since.At) {
+		isLate := r.Rolling.Orderly && stop.Asked && took >= MaxShutdownTime
+		if isLate && !r.WasDisturbedSince(stop.Since.At) && !r.WasStrandedSince(stop.Since.At) {
 			return fmt.Errorf("%s had not exited %s after the request to stop, and was killed", r.Names[o.Server.Index], harness.FormatSeconds(took))
 		}
 		return nil
