@@ -17,6 +17,7 @@ import (
 )
 
 // clockError is how far a wrong clock is off: more than the life of the lease, and enough for a node to report it.
+// The node then uses the time of the majority (SPEC §17), so the checks of expiry make no allowance for it.
 const clockError = 20 * time.Second
 
 const wrongClockFault = "wrong clock"
@@ -133,18 +134,4 @@ func (o *soakOperator) setClockError(i int, offset time.Duration) error {
 		}
 		return err
 	})
-}
-
-// clockErrorSince returns how early or late a plain write from time t may expire because of a wrong clock. Timestamps
-// can remain ahead for clockError after the fault.
-func (s *soakRecord) clockErrorSince(t time.Time) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, f := range s.faults {
-		isRecent := f.to == 0 || t.Sub(s.begin) < f.to+clockError
-		if f.kind == wrongClockFault && isRecent {
-			return clockError
-		}
-	}
-	return 0
 }

@@ -35,7 +35,6 @@ type soakSession struct {
 type privateKeyState struct {
 	generation     int    // incremented to switch keys after a failed write, whose outcome may be unknown
 	value          string // "" if the key is absent
-	written        time.Time
 	earliest, last time.Time // bounds of the expiry time
 }
 
@@ -120,7 +119,6 @@ func (c *soakSession) writePrivateKey(i int) {
 	} else {
 		ttl := time.Duration(1+rand.IntN(30)) * time.Second
 		k.value, call = c.put(key, client.TTL(ttl))
-		k.written = call.from
 		k.earliest, k.last = call.from.Add(ttl-expirySlack), call.to.Add(ttl+expirySlack)
 	}
 	if call.err != nil {
@@ -135,14 +133,13 @@ func (c *soakSession) readPrivateKey(i int) {
 
 // check compares the value that a call found, or "" for none, with the value and expiry time that were last written.
 func (k *privateKeyState) check(record *soakRecord, call soakCall, found string) {
-	tolerance := record.clockErrorSince(k.written)
 	switch {
 	case call.err != nil:
-	case found == "" && k.value != "" && call.to.Before(k.earliest.Add(-tolerance)):
+	case found == "" && k.value != "" && call.to.Before(k.earliest):
 		record.reportViolation("%v took %v and found nothing, %v before %q expires", call, call.took(), k.earliest.Sub(call.to), k.value)
 	case found != "" && found != k.value:
 		record.reportViolation("%v found %q, but its session had written %q", call, found, k.value)
-	case found != "" && call.from.After(k.last.Add(tolerance)):
+	case found != "" && call.from.After(k.last):
 		record.reportViolation("%v found %q, %v after it expired", call, found, call.from.Sub(k.last))
 	}
 }

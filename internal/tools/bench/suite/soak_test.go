@@ -121,13 +121,3 @@ func TestClockEditApplies(t *testing.T) {
 		t.Error(err)
 	}
 }
-
-func TestOnlyWrongClocksExcuseExpiry(t *testing.T) {
-	record := newSoakRecord(io.Discard)
-	record.faults = []faultRecord{{kind: wrongClockFault, to: time.Minute}, {kind: "restart"}}
-	for written, want := range map[time.Duration]time.Duration{time.Minute: clockError, time.Minute + clockError: 0} {
-		if got := record.clockErrorSince(record.begin.Add(written)); got != want {
-			t.Errorf("a write at %v has the tolerance %v, want %v", written, got, want)
-		}
-	}
-}
