@@ -241,12 +241,12 @@ func TestWindowGrowsIntoUnusedRoom(t *testing.T) {
 		p.unsynced = unsynced
 		p.fill(20_000, 150, evenly)
 		most := 0
-		for range 15 {
+		for range 30 {
 			before := p.received
 			p.roundTrip()
 			most = max(most, p.received-before)
 		}
-		hasGrown := most > 2*config.WindowBytes
+		hasGrown := most > config.WindowBytes+config.PartBytes
 		if hasGrown != (unsynced == 0) {
 			t.Errorf("with %d unsynced bytes and room for a window of %d, a round trip has carried %d", unsynced, config.WindowBytes, most)
 		}

@@ -15,6 +15,7 @@
 //	deadlines.go    streams with an end, their release, and late copies
 //	listing.go      the ranges of listings
 //	revisions.go    conditions on revisions, previous values, bytes and directories
+//	strings.go      strings in place of counters and sets
 //	encode.go       converting requests for the store, and responses for the oracle
 //	describe.go     describing calls in failure traces
 package workload
