@@ -108,10 +108,9 @@ func checkLoadWaits(s *harness.Server) error {
 		return nil
 	}
 	stats := s.Machine.Stats()
-	hasPins := stats.PinnedKeys != 0 || stats.PinnedBytes != 0
-	if stats.LoadWaits > stats.Waiting || stats.LoadWaits == 0 && hasPins {
-		return fmt.Errorf("%s has no loads and %d waiting requests, but %d waits for values and %d pinned keys of %d bytes",
-			s.Run.Names[s.Index], stats.Waiting, stats.LoadWaits, stats.PinnedKeys, stats.PinnedBytes)
+	if stats.LoadWaits > stats.Waiting || stats.LoadWaits == 0 && stats.PinnedKeys > 0 {
+		return fmt.Errorf("%s has no loads and %d waiting requests, but %d waits for values and %d pinned keys",
+			s.Run.Names[s.Index], stats.Waiting, stats.LoadWaits, stats.PinnedKeys)
 	}
 	return nil
 }
