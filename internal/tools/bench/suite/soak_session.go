@@ -33,8 +33,8 @@ type soakSession struct {
 
 // privateKeyState is the expected state of a key that only one session writes.
 type privateKeyState struct {
-	generation     int    // incremented to switch keys after a failed write, whose outcome may be unknown
-	value          string // "" if the key is absent
+	generation     int       // incremented to switch keys after a failed write, whose outcome may be unknown
+	value          string    // "" if the key is absent
 	earliest, last time.Time // bounds of the expiry time
 }
 
