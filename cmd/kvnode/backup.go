@@ -23,7 +23,7 @@ const (
 	lockSuffix = ".partial.lock" // the lock that excludes other backups to the same file
 )
 
-// stdioName is the file name that means standard output for a backup, and standard input for a restore.
+// stdioName is the file name that means standard input or standard output.
 const stdioName = "-"
 
 const backupHelp = `backup --cluster writes a consistent snapshot of the whole cluster to FILE, while the cluster keeps serving.
@@ -231,8 +231,7 @@ func parseBackupArgs(s settingSource, args []string, cluster bool) (nodes []stri
 	if err != nil {
 		return nil, "", err
 	}
-	k := keyClient{timeout: backupIdleTimeout}
-	_, nodes, err = k.findCluster(s.cmd.Context(), nc.newHTTPClient(&http.Transport{DisableKeepAlives: true}), urls)
+	_, nodes, err = findCluster(s.cmd.Context(), nc.newHTTPClient(&http.Transport{DisableKeepAlives: true}), urls, backupIdleTimeout)
 	return nodes, file, err
 }
 

@@ -92,7 +92,7 @@ A line that is imported again overwrites any write of its key in between.`,
 			defer writer.store.Close()
 			name := "standard input"
 			file := cmd.InOrStdin()
-			if args[1] != "-" {
+			if args[1] != stdioName {
 				name = args[1]
 				opened, err := os.Open(name)
 				if err != nil {
@@ -263,7 +263,7 @@ func formatLineCountWithVerb(n uint64, singular, plural string) string {
 // user can resume.
 func (imp *importer) errorWithResumeLine(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
-		err = errors.New("interrupted")
+		err = errInterrupted
 	}
 	if imp.mode.dryRun || errors.As(err, new(accessDeniedError)) && len(imp.effects) == 0 {
 		return fmt.Errorf("%w; nothing was imported from %s", err, imp.name)

@@ -114,7 +114,7 @@ func (k *keyClient) connect(ctx context.Context, settings settingSource) (state 
 		return "", err
 	}
 	web := nc.newHTTPClient(new(http.Transport))
-	cluster, responding, err := k.findCluster(ctx, web, urls)
+	cluster, responding, err := findCluster(ctx, web, urls, k.timeout)
 	if err != nil {
 		return "", err
 	}
@@ -188,8 +188,10 @@ func endpointURLs(settings settingSource) (nc *nodeClient, urls []string, err er
 //
 // A secured node returns the id only to a client with a secret, but anonymous clients may have access to some keys. If
 // all nodes that respond require a secret, findCluster returns them with the id unknownCluster.
-func (k *keyClient) findCluster(ctx context.Context, web *http.Client, urls []string) (cluster uint64, responding []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, k.timeout)
+func findCluster(
+	ctx context.Context, web *http.Client, urls []string, timeout time.Duration,
+) (cluster uint64, responding []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	type result struct {
 		cluster uint64

@@ -46,7 +46,7 @@ With --prefix, get reads the keys page by page. Use kvnode export for a consiste
 				return usagef("--output must not be empty")
 			case output != "" && cmp.Or(prefix, k.asJSON, k.keysOnly, k.valueOnly, k.tags, k.revisions):
 				return usagef("--output cannot be used with --prefix, or with flags for the output format")
-			case output == "-" && isTerminal(env.stdout):
+			case output == stdioName && isTerminal(env.stdout):
 				return usagef("--output - does not write to a terminal; redirect it, or name a file")
 			case !prefix && slices.ContainsFunc([]string{"after", "end", "limit", "reverse"}, cmd.Flags().Changed):
 				return usagef("--after, --end, --limit and --reverse require --prefix")

@@ -397,11 +397,13 @@ func (clusterByHost) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestSeveralEndpoints(t *testing.T) {
-	k, web := &keyClient{timeout: time.Minute}, &http.Client{Transport: clusterByHost{}}
-	if id, urls, err := k.findCluster(t.Context(), web, []string{"http://a:1", "http://none:1", "http://a:2"}); id != 0xa || len(urls) != 2 {
+	web := &http.Client{Transport: clusterByHost{}}
+	id, urls, err := findCluster(t.Context(), web, []string{"http://a:1", "http://none:1", "http://a:2"}, time.Minute)
+	if id != 0xa || len(urls) != 2 {
 		t.Errorf("got cluster %x at %v, want both members: %v", id, urls, err)
 	}
-	if _, urls, err := k.findCluster(t.Context(), web, []string{"http://a:1", "http://b:1"}); err == nil {
+	_, urls, err = findCluster(t.Context(), web, []string{"http://a:1", "http://b:1"}, time.Minute)
+	if err == nil {
 		t.Errorf("got %v, want an error for endpoints of two clusters", urls)
 	}
 }

@@ -22,7 +22,7 @@ func readFileValue(path, contentType string) (value json.RawMessage, err error) 
 		return nil, usagef("--content-type: %w", err)
 	}
 	in := os.Stdin
-	if path != "-" {
+	if path != stdioName {
 		if in, err = os.Open(path); err != nil {
 			return nil, usagef("--file: %s", printableText(err.Error()))
 		}
@@ -41,7 +41,7 @@ func (k *keyClient) writeFileValue(path string, value json.RawMessage) error {
 	if !ok {
 		data = value
 	}
-	if path != "-" {
+	if path != stdioName {
 		return os.WriteFile(path, data, 0o666)
 	}
 	_, err := k.out.Write(data)

@@ -49,7 +49,7 @@ func newUsageListing(ctx context.Context, settings settingSource, timeout time.D
 		return nil, err
 	}
 	l := &usageListing{web: nc.newHTTPClient(new(http.Transport)), timeout: timeout}
-	_, l.urls, err = (&keyClient{timeout: timeout}).findCluster(ctx, l.web, urls)
+	_, l.urls, err = findCluster(ctx, l.web, urls, timeout)
 	return l, err
 }
 
