@@ -45,18 +45,19 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 		rejectWhileNotRunning(w, r, err)
 		return
 	}
-	if s := b.node.engine.snapshotStats(); b.node.engine.currentConfiguration() == nil && s.Keys+s.Tombstones+s.ToRestore == 0 {
+	s := b.node.engine.snapshotStats()
+	c := s.configuration
+	if c == nil && s.Keys+s.Tombstones+s.ToRestore == 0 {
 		// An empty backup would pass for the data of a missing volume.
 		writeUnavailable(w, r, "This node has no data, and belongs to no cluster; kvnode status shows why")
 		return
 	}
-	if c := b.node.engine.currentConfiguration(); c != nil && c.IsStandIn(c.MemberOf(b.node.engine.snapshotStats().life)) {
+	if c != nil && c.IsStandIn(c.MemberOf(s.life)) {
 		writeUnavailable(w, r, "This node is running without its volume; kvnode status shows the remedy")
 		return
 	}
-	unreadable := b.node.engine.snapshotStats().Unreadable
-	if unreadable > 0 { // an aborted backup cannot give the reason
-		writeUnavailable(w, r, "This node cannot read the value of "+words.Counted(unreadable, "key")+"; kvnode status shows the remedy")
+	if s.Unreadable > 0 { // an aborted backup cannot give the reason
+		writeUnavailable(w, r, "This node cannot read the value of "+words.Counted(s.Unreadable, "key")+"; kvnode status shows the remedy")
 		return
 	}
 	release, ok := b.busy.tryAcquire(r)

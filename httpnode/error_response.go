@@ -14,7 +14,7 @@ import (
 // writeRejection writes the HTTP error response for a call to the state machine that did not succeed. It maps the
 // status of the call to an HTTP status, an error code and a message.
 func (a *clientAPI) writeRejection(w http.ResponseWriter, r *http.Request, op wire.Op, c *machineCall) {
-	if suggestsIsolation(c.response.Status) && r.Host != a.address {
+	if suggestsIsolation(c.response.Status) && r.Host != a.engine.address { // another host may be a load balancer
 		w.Header().Set("Connection", "close") // lets a TCP load balancer choose another node for the retry
 	}
 	switch response := &c.response; response.Status {

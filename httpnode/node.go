@@ -82,7 +82,7 @@ func New(config Config) (*Node, error) {
 		n.engine.backlog.limit = int(config.capToFractionOfMaxMemory(math.MaxInt32)) / 2
 		n.transport.MaxBatchBytes = int(config.capToFractionOfMaxMemory(math.MaxInt32))
 	}
-	n.clients = &clientAPI{address: n.config.Machine.Address, engine: n.engine, stats: &n.engine.requests, shortageOfPlan: n.shortageOfPlan}
+	n.clients = &clientAPI{engine: n.engine, stats: &n.engine.requests, shortageOfPlan: n.shortageOfPlan}
 	n.clients.setLimits(&config)
 	n.clients.prioritize(n.isOperator)
 	n.handler = n.engine.delayUploadsInSurge(n.newRouter(n.routes(n.clients)))

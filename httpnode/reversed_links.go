@@ -28,10 +28,7 @@ func (n *Node) enableReversal(server httpServer, listener *limitListener) {
 	})
 }
 
-func (n *Node) hasCluster() (has bool) {
-	n.engine.inspectMachine(func(m stateMachine) { has = m.Configuration() != nil })
-	return has
-}
+func (n *Node) hasCluster() bool { return n.engine.currentConfiguration() != nil }
 
 func (n *Node) isMemberDown(address string) (down bool) {
 	n.engine.inspectMachine(func(m stateMachine) {

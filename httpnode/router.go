@@ -15,9 +15,8 @@ import (
 
 // clientAPI holds the engine, the request counters and the memory budgets that all handlers of client requests share.
 type clientAPI struct {
-	address string // the node's own; a request for another host may have passed a load balancer
-	engine  *engine
-	stats   *requestStats
+	engine *engine
+	stats  *requestStats
 	memoryBudgets
 
 	shortageOfPlan func(context.Context, *view.Plan) string // see Node.shortageOfPlan

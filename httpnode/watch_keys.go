@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
@@ -76,15 +75,7 @@ func (q *watchQuery) setKeys(keys []string) (problem string) {
 // admitWatchedKeys reports whether the client may watch the keys, and the cluster can. If not, it writes the error
 // response.
 func (h *listHandler) admitWatchedKeys(w http.ResponseWriter, r *http.Request, keys []string) bool {
-	if !h.authorizeKeys(w, r, keys) {
-		return false
-	}
-	if c := h.engine.currentConfiguration(); c != nil && !c.Enables(release.FilteredWatches) {
-		const reason = "A watch of named keys requires that all members run release 0.7.0 or later"
-		writeUnmetRequirementError(w, r, "release", &core.Response{Reason: reason})
-		return false
-	}
-	return true
+	return h.authorizeKeys(w, r, keys) && h.requireFeature(w, r, release.FilteredWatches, "A watch of named keys")
 }
 
 // memoryOfWatchedKeys returns the bytes that a stream must reserve for its keys.
