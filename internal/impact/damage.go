@@ -72,10 +72,16 @@ func (d *Damage) Undetected(from, to, timeout netsim.Time) (total netsim.Time) {
 // Overlaps reports whether a fault had an effect that may have lasted into a period.
 func Overlaps(f *netsim.FaultReport, from, to netsim.Time) bool {
 	ended := f.Ended + ClockError(f) // hybrid clocks stay ahead until the true time has caught up
-	if f.Effect.Kind == netsim.Delay || f.Effect.Kind == netsim.Reorder || f.Effect.Kind == netsim.Lag {
-		ended += f.Effect.Amount
-	}
+	ended += MessageDelay(&f.Effect)
 	return f.Touched > 0 && f.Began <= to && (ended >= from || f.Effect.Kind == netsim.Kill)
+}
+
+// MessageDelay returns how long after the end of a fault the messages that it delayed may still arrive.
+func MessageDelay(f *netsim.Fault) netsim.Time {
+	if f.Kind == netsim.Delay || f.Kind == netsim.Reorder || f.Kind == netsim.Lag {
+		return f.Amount
+	}
+	return 0
 }
 
 func isSmallDelay(f *netsim.Fault) bool {

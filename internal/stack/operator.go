@@ -198,6 +198,13 @@ func (o *operator) awaitReady(node int) {
 	})
 }
 
+// awaitAllReady waits for each server that has power in turn.
+func (o *operator) awaitAllReady() {
+	for _, node := range o.members() {
+		o.awaitReady(node)
+	}
+}
+
 // restart restarts a server with changed settings, and returns once it is ready.
 func (o *operator) restart(node int, purpose string, change func(*settings)) {
 	o.note("restarts %s %s", o.run.cast.Names[node], purpose)
@@ -209,9 +216,7 @@ func (o *operator) restart(node int, purpose string, change func(*settings)) {
 
 // rollingRestart restarts one server after another with changed settings, starting with first.
 func (o *operator) rollingRestart(first int, purpose string, change func(*settings)) {
-	for _, node := range o.members() {
-		o.awaitReady(node)
-	}
+	o.awaitAllReady()
 	for i := range o.run.nodes {
 		o.restart((first+i)%o.run.nodes, purpose, change)
 		// The manual allows a pause, which leaves the nodes with different settings for longer.
@@ -274,9 +279,7 @@ func (o *operator) replace(dead int) {
 
 // rejoin makes a running process begin a new incarnation, and then restarts it from the disk.
 func (o *operator) rejoin(node int) {
-	for _, member := range o.members() {
-		o.awaitReady(member)
-	}
+	o.awaitAllReady()
 	others := slices.DeleteFunc(o.members(), func(member int) bool { return member == node })
 	o.changeMember(others, http.MethodDelete, viewPath, node)
 	o.poll([]int{node}, message{Path: "/readyz"}, 2*pollInterval, func(response message) bool { return response.Status == http.StatusServiceUnavailable })

@@ -49,9 +49,7 @@ func (o *operator) reuse(node int) {
 	for slices.ContainsFunc(r.callers, (*caller).hasYetToMeetCluster) {
 		o.waitUntil(o.now+pollInterval, nil)
 	}
-	for _, member := range o.members() {
-		o.awaitReady(member)
-	}
+	o.awaitAllReady()
 	o.note("gives the address of %s to another cluster", r.cast.Names[node])
 	o.restarts = append(o.restarts, outage{node, o.now, r.End})
 	r.machines[node].wanted.foreign = true

@@ -84,9 +84,7 @@ func (r *run) offersBlockedUntil() netsim.Time {
 
 // rollout restarts each server at a new IP address, and continues as soon as it is ready.
 func (o *operator) rollout(first int) {
-	for _, node := range o.members() {
-		o.awaitReady(node)
-	}
+	o.awaitAllReady()
 	for i := range o.run.nodes {
 		node := (first + i) % o.run.nodes
 		o.restart(node, "at a new IP address", func(s *settings) { s.moves++ })

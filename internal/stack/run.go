@@ -176,7 +176,7 @@ func (r *run) check(violation error) *lab.Failure {
 	history, origins := r.history()
 	var safety *lab.Failure
 	if v := oracle.Check(history); v != nil {
-		safety = (&lab.Failure{Kind: lab.KindHistory, Name: v.Rule, Explanation: v.Explanation})
+		safety = &lab.Failure{Kind: lab.KindHistory, Name: v.Rule, Explanation: v.Explanation}
 		if v.Call >= 0 {
 			safety = r.failure(v.Rule, origins[v.Call], v.Explanation)
 		}

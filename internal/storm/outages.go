@@ -38,9 +38,6 @@ func (s Storm) Failovers(draw *netsim.Stream, end netsim.Time, rotates bool) (sc
 }
 
 func (s Storm) randomFailovers(draw *netsim.Stream) netsim.Schedule {
-	if s.Targets.Len() < 2 {
-		return nil
-	}
 	s.Round = max(s.Timeout/2, 50*milli)
 	return s.Failovers(draw, s.End, draw.Below(4) == 0)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -196,7 +197,7 @@ func (r *Run) WasDisruptedThroughout(s *Server, since netsim.Time) bool {
 				if f.Ended == 0 {
 					return true
 				}
-				reached = max(reached, f.Ended+messageDelayOf(&f.Effect))
+				reached = max(reached, f.Ended+impact.MessageDelay(&f.Effect))
 			}
 		}
 		if reached == covered {

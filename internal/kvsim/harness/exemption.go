@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
@@ -49,7 +50,7 @@ func (r *Run) ExemptAt(e *Exemption, since netsim.Time, nodes netsim.NodeSet) bo
 	for f := range PointersTo(r.faults()) {
 		switch {
 		case !slices.Contains(e.faults, f.Effect.Kind), !r.isSignificant(f), f.Effect.Nodes != 0 && f.Effect.Nodes&nodes == 0:
-		case !e.permanent && f.Ended != 0 && f.Ended+messageDelayOf(&f.Effect) < since-e.grace:
+		case !e.permanent && f.Ended != 0 && f.Ended+impact.MessageDelay(&f.Effect) < since-e.grace:
 		case latest == nil || r.FaultEndTime(f) > r.FaultEndTime(latest):
 			latest = f
 		}
@@ -88,14 +89,6 @@ func (r *Run) isSignificant(f *netsim.FaultReport) bool {
 	default:
 		return f.Touched > 0
 	}
-}
-
-// messageDelayOf returns how long after the end of a fault the messages that it delayed may still arrive.
-func messageDelayOf(f *netsim.Fault) netsim.Time {
-	if f.Kind == netsim.Delay || f.Kind == netsim.Reorder || f.Kind == netsim.Lag {
-		return f.Amount
-	}
-	return 0
 }
 
 // RecoveryPeriod returns how long the cluster may need after a fault, to detect the returned nodes and to retry.

@@ -29,6 +29,10 @@ type loss struct {
 	wipesOnly bool
 }
 
+func destroysDisks(kind netsim.FaultKind) bool {
+	return kind == netsim.Wipe || kind == netsim.Kill || kind == netsim.Replace
+}
+
 // assessFault returns the outcome of a fault that destroys disks.
 func (r *Run) assessFault(f *netsim.Fault) lossOutcome {
 	first := r.Servers[bits.TrailingZeros64(uint64(f.Nodes))]
@@ -82,9 +86,7 @@ func (r *Run) assessLoss(nodes netsim.NodeSet, returns bool) lossOutcome {
 	if c == nil {
 		return l.beforeBootstrap()
 	}
-	hasDeadMember := slices.ContainsFunc(c.Members, func(m view.Member) bool {
-		return m.Life != 0 && r.IsDead(int(r.ServerAt(m.Address)))
-	})
+	hasDeadMember := slices.ContainsFunc(c.Members, r.isMemberDead)
 	l.wipesOnly = returns && !hasDeadMember && !slices.Contains(r.removing, true) && !r.Impact.DiskLied
 	switch {
 	case !l.keepsConfigurationLog():

@@ -69,6 +69,21 @@ func (r *Run) IsMemberLost(m *view.Member) bool {
 	return m.Life != 0 && (r.IsDead(server) || s.Life != m.Life || s.IsWiped())
 }
 
+// isMemberDead reports whether a member has joined, and its node is permanently dead.
+func (r *Run) isMemberDead(m view.Member) bool {
+	return m.Life != 0 && r.IsDead(int(r.ServerAt(m.Address)))
+}
+
+// CountLosses returns the number of wiped disks and dead nodes, or that of ended incarnations if it is higher. The latter
+// omits stand-ins, which never confirm a write.
+func (r *Run) CountLosses() int {
+	losses := r.Impact.Wipes + r.World.Killed().Len()
+	if r.Known.Newest == nil {
+		return losses
+	}
+	return max(losses, len(r.Known.Newest.Ended)-r.Impact.volumes.endedStandIns)
+}
+
 // accountForLosses updates the harness after the faults have ended. Writes held only by permanently dead nodes are
 // lost.
 func (r *Run) accountForLosses() {

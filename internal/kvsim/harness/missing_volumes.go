@@ -84,11 +84,6 @@ func (r *Run) admitReshard() bool {
 	return false
 }
 
-// CountEndedMembers returns the number of ended incarnations, without stand-ins, which never confirm a write.
-func (r *Run) CountEndedMembers() int {
-	return len(r.Known.Newest.Ended) - r.Impact.volumes.endedStandIns
-}
-
 // recordUnmount records the beginning of an Unmount fault.
 func (r *Run) recordUnmount(nodes netsim.NodeSet) {
 	r.recordDoomed(nodes, survivable) // the cluster may replace them

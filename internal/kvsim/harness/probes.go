@@ -272,18 +272,19 @@ func (r *Run) reportShardLogPhases(outbox *shell.Outbox) {
 	}
 }
 
+// outcomeExpiries holds the expiry times of the outcomes that a run has written, in milliseconds, by key.
+type outcomeExpiries map[string]int64
+
 // isAskedForExpiredDecision reports whether the step has received a request to read or to make a decision that has
 // expired. The decision of a log leaves no tombstone, so this also records the expiry times of those that the step writes.
 func (s *Server) isAskedForExpiredDecision(out *core.Output) bool {
+	expiries := RunState[outcomeExpiries](s.Run)
 	for _, w := range out.Accepted {
 		if w.Made != nil && w.Made.TTL != 0 && store.SystemKeyKind(w.Made.Key) == store.KindOutcome {
-			SetMapEntry(&s.Run.outcomeExpiries, w.Made.Key, w.Made.Expires().Millis())
+			SetMapEntry(expiries, w.Made.Key, w.Made.Expires().Millis())
 		}
 	}
-	if s.Run.Received == nil {
-		return false
-	}
-	f, ok := s.Run.Received.Body.(*wire.Forward)
+	f, ok := ReceivedBody[*wire.Forward](s.Run)
 	if !ok || store.SystemKeyKind(f.Key) != store.KindDecision {
 		return false
 	}
@@ -291,6 +292,6 @@ func (s *Server) isAskedForExpiredDecision(out *core.Output) bool {
 		return v.Deleted
 	}
 	outcome := hidden.KeyOfKind(store.KindOutcome, f.Key)
-	expires, wasWritten := s.Run.outcomeExpiries[outcome]
+	expires, wasWritten := (*expiries)[outcome]
 	return wasWritten && expires <= s.Machine.AgreedTimeMillis() && s.Machine.Lookup(outcome) == nil
 }

@@ -29,8 +29,8 @@ func (r *Run) reasonToRecover() string {
 	if c == nil {
 		return "no cluster has formed"
 	}
-	for m := range PointersTo(c.Members) {
-		if m.Life != 0 && r.IsDead(int(r.ServerAt(m.Address))) {
+	for _, m := range c.Members {
+		if r.isMemberDead(m) {
 			return m.Address + " is dead and cannot be removed"
 		}
 	}

@@ -80,8 +80,6 @@ type Run struct {
 	Output   core.Output   // output of the current step
 	Outbox   *shell.Outbox // of the server that handles the current event
 	buffers  scratchBuffers
-
-	outcomeExpiries map[string]int64 // by key; see isAskedForExpiredDecision
 }
 
 // scratchBuffers holds scratch memory that is reused across seeds.

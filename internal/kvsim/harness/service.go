@@ -22,7 +22,7 @@ func (c *ServiceContract) admits(f *netsim.Fault, cluster *Cluster, bootstrapped
 	switch {
 	case !bootstrapped && f.At+f.For > c.Healed:
 		return false
-	case f.Kind == netsim.Wipe || f.Kind == netsim.Kill || f.Kind == netsim.Replace:
+	case destroysDisks(f.Kind):
 		// The change of owners needs the configuration log. Only if all members vote is the core sure to be its quorum.
 		return sparesCore && f.At <= c.Healed && cluster.Servers <= consensus.MaxVoters
 	case f.At > c.Healed:

@@ -85,7 +85,7 @@ func (r *Run) admitFault(f netsim.Fault) bool {
 	if f.Kind == netsim.Unmount || r.Tier() == Service && !r.Service.admits(&f, r.Cluster, r.hasCoreBootstrapped()) {
 		needs = Safety
 	}
-	destroys := f.Kind == netsim.Wipe || f.Kind == netsim.Kill || f.Kind == netsim.Replace
+	destroys := destroysDisks(f.Kind)
 	if f.Kind == netsim.Unmount && !r.admitUnmount(f.Nodes) || destroys && f.Nodes&r.Impact.volumes.nodes != 0 {
 		r.recordSkippedFault(f, "a missing volume must be intact and return, and its temporary disk must be dispensable")
 		return false

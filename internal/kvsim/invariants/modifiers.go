@@ -162,7 +162,7 @@ func (s *Scenario) applyModifiers(names []string) error {
 			continue
 		}
 		a.apply(s)
-		s.Name = s.Name + "+" + a.Name
+		s.Name += "+" + a.Name
 		s.Modifiers = append(s.Modifiers, a.Name)
 		if !a.faultFree { // see UncheckedRules
 			s.DiskHangTolerance = 0

@@ -95,7 +95,7 @@ func (r *run) mayBeLost(key string) bool {
 	if r.Known.Newest == nil {
 		return false // the cluster never formed
 	}
-	losses := max(r.Impact.Wipes+r.World.Killed().Len(), r.CountEndedMembers())
+	losses := r.CountLosses()
 	for dot, w := range r.Known.AllWrites {
 		if w.Key == key && r.Known.IsWriteLost(dot) {
 			return (losses > 1 || r.Impact.HadSoleOwner) && r.MayHaveLostWrites()

@@ -75,10 +75,7 @@ func (s Scenario) withWritesAroundRollback(c lab.Case) lab.Case {
 	}
 	const lost, reused = 2, 6
 	image := c.Faults[at]
-	node := 0
-	for !image.Nodes.Has(netsim.NodeID(node)) {
-		node++
-	}
+	node := harness.ServersIn(image.Nodes)[0]
 	for i := range lost + reused {
 		o := lab.Operation{Client: workload.Clients, At: image.At + image.For/2, Node: node, Timeout: workload.LongTimeout / 2}
 		if i >= lost {

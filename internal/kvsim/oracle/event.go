@@ -158,7 +158,7 @@ func (a *historyChecker) initEvent(e *event) {
 	}
 	for i := range c.Changes {
 		change := &c.Changes[i]
-		result := (*Result)(nil)
+		var result *Result
 		if e.status.Definite() {
 			result = &c.Results[i]
 		}

@@ -137,7 +137,7 @@ func (ps *Pages) restart(p *pendingPage) {
 	q := p.request.Query
 	tokens := p.tokens
 	if w := p.request.Watch; w != nil {
-		q.Since = (&page.WatchPosition{})
+		q.Since = &page.WatchPosition{}
 		if c != nil && w.Token != "" {
 			q.Since, _ = page.ParseWatchPosition(c, w.Token)
 		}

@@ -122,10 +122,7 @@ var _ = define(harness.SessionsRules, harness.Rule{
 	Name: "write.outlives_fewer_losses", Spec: 7, Scenario: "confirming", At: harness.AtSettled, NeedsHonestDisk: true,
 	Description: "A write survives as long as fewer nodes lose their disks than have confirmed it.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
-		losses := r.Impact.Wipes + r.World.Killed().Len()
-		if r.Known.Newest != nil {
-			losses = max(losses, r.CountEndedMembers())
-		}
+		losses := r.CountLosses()
 		for dot, w := range r.Known.AllWrites {
 			if copies := w.Confirmations; copies > losses && r.Known.IsDeclaredLost(dot, w) {
 				return fmt.Errorf("%s was confirmed by %s, but is lost after only %s", r.NameOf(w.Call),

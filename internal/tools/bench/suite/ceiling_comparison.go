@@ -76,9 +76,9 @@ func measureThroughputAgainstTrivialServer(o options, s *cluster) ([]workloadRes
 			ceilingAfter := cpuTimeOf(s.ceiling.PID())
 			if round >= 0 {
 				r.count += rate
-				r.cpu = r.cpu + after - before
+				r.cpu += after - before
 				r.ceilingCount += top
-				r.ceilingCPU = r.ceilingCPU + ceilingAfter - ceilingBefore
+				r.ceilingCPU += ceilingAfter - ceilingBefore
 				r.rates = append(r.rates, rate)
 				r.ceilings = append(r.ceilings, top)
 				r.settled = append(r.settled, settled)
