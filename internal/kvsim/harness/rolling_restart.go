@@ -29,9 +29,12 @@ func newRollingRestart(schedule netsim.Schedule) rollingRestart {
 	heeds := func(probe string) bool {
 		return slices.ContainsFunc(schedule, func(f netsim.Fault) bool { return f.When.Probe == probe })
 	}
+	losesData := hasFault(schedule, netsim.Kill, netsim.Wipe, netsim.FalseSync, netsim.Unmount)
 	return rollingRestart{
-		Orderly:  hasFault(schedule, netsim.Stop, netsim.Replace) && !hasFault(schedule, netsim.Kill, netsim.Wipe, netsim.FalseSync, netsim.Unmount),
-		replaces: hasFault(schedule, netsim.Replace), AwaitsReady: heeds(ProbeReady) || heeds(probeTurn), awaitsAllReady: heeds(probeTurn),
+		Orderly:        hasFault(schedule, netsim.Stop, netsim.Replace) && !losesData,
+		replaces:       hasFault(schedule, netsim.Replace),
+		AwaitsReady:    heeds(ProbeReady) || heeds(probeTurn),
+		awaitsAllReady: heeds(probeTurn),
 	}
 }
 

@@ -92,9 +92,12 @@ var (
 // bootServer creates a node's process from the contents of its disk.
 func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packet] {
 	config := r.machineConfig()
-	config.Address, config.View, config.ShardCount = r.Names[boot.ID], r.Names[:r.Cluster.NumInitialMembers()], r.Cluster.Shards
+	config.Address = r.Names[boot.ID]
+	config.View = r.Names[:r.Cluster.NumInitialMembers()]
+	config.ShardCount = r.Cluster.Shards
 	if int(boot.ID) >= r.Cluster.NumInitialMembers() {
-		config.View, config.ShardCount = r.Names[:boot.ID+1], 0
+		config.View = r.Names[:boot.ID+1]
+		config.ShardCount = 0
 		if r.Cluster.LosesInitialMembers {
 			config.View = r.Names[:r.Cluster.NumInitialMembers()]
 		}
@@ -130,8 +133,15 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	machine := shell.NewMachine(boot, &s.Settings, s.openDisk(shell.ReadSteps(boot.Records)))
 	s.Machine = machine
 	s.Life = machine.Incarnation()
-	s.Pages = shell.Pages{Machine: machine, Step: s.step, Respond: s.send, CompletionTimeout: r.Cluster.Shell.CompletionTimeout, EndsEarly: r.Cluster.Shell.EndsPagesEarly}
-	s.selfObservation.Server, s.Ledger.Have = s, s.Ledger.Have.Join(machine.Applied())
+	s.Pages = shell.Pages{
+		Machine:           machine,
+		Step:              s.step,
+		Respond:           s.send,
+		CompletionTimeout: r.Cluster.Shell.CompletionTimeout,
+		EndsEarly:         r.Cluster.Shell.EndsPagesEarly,
+	}
+	s.selfObservation.Server = s
+	s.Ledger.Have = s.Ledger.Have.Join(machine.Applied())
 	r.observeBoot(s, r.observeChangeOfVolume(s, r.Servers[s.Index], &boot), &boot)
 	return s
 }
@@ -151,7 +161,8 @@ func (r *Run) physicalHost(boot *netsim.Boot[shell.Packet]) string {
 // Start implements netsim.Node.
 func (s *Server) Start(now netsim.Clock, out *shell.Outbox) {
 	s.Times.started = s.Now()
-	if s.Run.planNextStop(); s.restored != nil {
+	s.Run.planNextStop()
+	if s.restored != nil {
 		out.Append(s.restored)
 	}
 	for _, probe := range *ProcessState[crashProbes](s) {
@@ -220,15 +231,24 @@ func (s *Server) lowDiskIsFull() bool {
 
 // stepWith is like step for an input without a request. It avoids copies of the input, which is large.
 func (s *Server) stepWith(now netsim.Clock, kind core.InputKind, message *wire.Message, outbox *shell.Outbox) {
-	r, input, out := s.Run, &s.Input, &s.Run.Output
+	r := s.Run
+	input := &s.Input
+	out := &s.Run.Output
 	s.LeaverSilence = s.LongestLeaverSilence(now.Mono.Duration() - input.Mono)
 	s.trackFetches(now)
 	s.trackUnreadableValues()
-	input.Kind, input.Message, r.Received, r.Outbox = kind, message, message, outbox
-	input.Wall, input.Mono = now.Wall/int64(milli), now.Mono.Duration()
-	input.Durable, input.Full, input.Memory = s.Durable, outbox.DiskFull(), shell.MemoryOf(outbox)
+	input.Kind = kind
+	input.Message = message
+	r.Received = message
+	r.Outbox = outbox
+	input.Wall = now.Wall / int64(milli)
+	input.Mono = now.Mono.Duration()
+	input.Durable = s.Durable
+	input.Full = outbox.DiskFull()
+	input.Memory = shell.MemoryOf(outbox)
 	if r.Cluster.LowDisks {
-		input.Disk, input.Memory = core.DiskPressure(input.Memory), core.MemoryFree
+		input.Disk = core.DiskPressure(input.Memory)
+		input.Memory = core.MemoryFree
 		s.lowDiskWasFull = s.lowDiskIsFull()
 	}
 	input.StoreBytes = s.loweredBudget()
@@ -275,7 +295,8 @@ func (s *Server) advancePages(now netsim.Clock, out *shell.Outbox) {
 func (s *Server) appendRecords(out *core.Output, outbox *shell.Outbox) {
 	b := &s.Run.buffers
 	b.logRecords = decodeLogRecords(b.logRecords[:0], out.Records)
-	if s.Ledger.Before = s.Position; len(out.Records) == 0 {
+	s.Ledger.Before = s.Position
+	if len(out.Records) == 0 {
 		return
 	}
 	if out.Forget {

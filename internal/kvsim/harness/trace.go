@@ -15,6 +15,9 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
+// ReplayHint is lab.Cast.Again for all scenarios.
+const ReplayHint = `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`
+
 // printableFailure escapes the keys in the explanation of f, which may be nil.
 func printableFailure(f *lab.Failure) *lab.Failure {
 	if f != nil {

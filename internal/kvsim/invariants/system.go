@@ -44,7 +44,7 @@ func (s scenarioSystem) String() string {
 func (s scenarioSystem) Cast() lab.Cast {
 	c := lab.Cast{
 		Names: s.nodeNames(), Nodes: s.Servers, Sometimes: harness.ProbeNames(s.RequiredProbes...),
-		Again:   `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
+		Again:   harness.ReplayHint,
 		Release: release.Current.String(),
 	}
 	for i := range s.Workload.Clients + s.Administration.Clients {

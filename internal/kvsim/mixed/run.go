@@ -49,7 +49,9 @@ func (s Scenario) Replay(c *lab.Case, o lab.Options) lab.Result {
 	if s.ObserveHistory != nil {
 		s.ObserveHistory(&r.log.History)
 	}
-	result.Seed, result.Scenario, result.Operations = c.Seed, s.ID, len(c.Operations)
+	result.Seed = c.Seed
+	result.Scenario = s.ID
+	result.Operations = len(c.Operations)
 	return result
 }
 
@@ -63,7 +65,8 @@ func (s Scenario) simulate(c *lab.Case, o lab.Options) (*run, lab.Result) {
 		Judge:  func(_ *netsim.World[shell.Packet], violation error) *lab.Failure { return r.FinalFailure(violation) },
 		Tell: func(_ *netsim.World[shell.Packet], result *lab.Result) {
 			r.ReportTier(result)
-			if result.Details = r.stats(result); o.Tell {
+			result.Details = r.stats(result)
+			if o.Tell {
 				result.Story = r.failureTrace(result)
 			}
 		},
@@ -72,7 +75,8 @@ func (s Scenario) simulate(c *lab.Case, o lab.Options) (*run, lab.Result) {
 
 // config prepares the run of a case, and returns the configuration of its simulation.
 func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
-	seed, names := netsim.Seed(c.Seed), r.Cast().Names
+	seed := netsim.Seed(c.Seed)
+	names := r.Cast().Names
 	cluster := r.cluster(seed)
 	r.bystander = bystander.New(r, c.Operations)
 	operator := firstOperator
@@ -87,23 +91,39 @@ func (r *run) config(c *lab.Case) netsim.Config[shell.Packet] {
 	if cluster.NeedsRepairs(c.Faults) && cluster.Administration.Clients == 0 {
 		names = append(names, "repairer")
 	}
-	cluster.Phases, cluster.Hosts = c.Phases, r.hosts(len(names))
+	cluster.Phases = c.Phases
+	cluster.Hosts = r.hosts(len(names))
 	rules := harness.MergeRules(noderules.Rules(), writerules.Rules(), disaster.Rules(), scaling.Rules())
 	r.Run = harness.NewRun(&cluster, r, append(rules, &harness.Rule{
-		At: harness.AtHistory, Check: r.checkHistory, Updates: harness.StateUpdates{harness.AtStep: r.afterStep, harness.AtNewWrite: r.afterWrite},
+		At:      harness.AtHistory,
+		Check:   r.checkHistory,
+		Updates: harness.StateUpdates{harness.AtStep: r.afterStep, harness.AtNewWrite: r.afterWrite},
 	}, r.bystander.Observer()))
 	config := r.Reset(harness.Case{
-		OrdersCancels: true,
-		Seed:          seed, Branches: c.Branches, Schedule: c.Faults, Names: names, Operator: operator, Keys: workload.Keys(),
-		Backups: drawBackups(&cluster, seed), Begins: workloadStart, NeedsFastDisks: true, DefersViolations: true, Service: r.serviceContract(c),
+		OrdersCancels:    true,
+		Seed:             seed,
+		Branches:         c.Branches,
+		Schedule:         c.Faults,
+		Names:            names,
+		Operator:         operator,
+		Keys:             workload.Keys(),
+		Backups:          drawBackups(&cluster, seed),
+		Begins:           workloadStart,
+		NeedsFastDisks:   true,
+		DefersViolations: true,
+		Service:          r.serviceContract(c),
 	})
 	r.bystander.Join(r.Run)
 	for client := operator; r.Nodes+client < len(names); client++ {
 		r.operators = append(r.operators, r.NewOperator(client, workload.ClientName(client), c.Operations))
 	}
 	r.log = workload.Log{
-		Nodes: r.Nodes, Window: netsim.Time(cluster.Core.RepeatWindow), BriefWindow: netsim.Time(cluster.Core.Limits.BriefWindow),
-		Phases: c.Phases, Options: options, Cluster: r,
+		Nodes:       r.Nodes,
+		Window:      netsim.Time(cluster.Core.RepeatWindow),
+		BriefWindow: netsim.Time(cluster.Core.Limits.BriefWindow),
+		Phases:      c.Phases,
+		Options:     options,
+		Cluster:     r,
 	}
 	return config
 }
@@ -202,33 +222,58 @@ func (s Scenario) validate(c *lab.Case) error {
 func (s Scenario) withFinalReads(plan []lab.Operation, settled netsim.Time) []lab.Operation {
 	for i := range workload.Clients + s.Nodes {
 		plan = append(plan, lab.Operation{
-			Client: i % workload.Clients, Number: finalNumber + i/workload.Clients, At: settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
+			Client:  i % workload.Clients,
+			Number:  finalNumber + i/workload.Clients,
+			At:      settled,
+			Node:    i % s.Nodes,
+			Timeout: workload.LongTimeout,
 			Request: workload.Request{Kind: workload.List, Fresh: i >= workload.Clients},
 		})
 	}
 	for i, key := range workload.Keys() {
 		plan = append(plan, lab.Operation{
-			Client: workload.Clients, Number: finalNumber + i, At: settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
+			Client:  workload.Clients,
+			Number:  finalNumber + i,
+			At:      settled,
+			Node:    i % s.Nodes,
+			Timeout: workload.LongTimeout,
 			Request: workload.Request{Kind: workload.Write, Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}}},
 		})
 	}
 	if slices.Contains(s.Modifiers, Revisions) {
 		for i, delimiter := range workload.Delimiters() {
 			plan = append(plan, lab.Operation{
-				Client: 2, Number: 2*finalNumber + i, At: settled, Node: i % s.Nodes, Timeout: workload.LongTimeout,
+				Client:  2,
+				Number:  2*finalNumber + i,
+				At:      settled,
+				Node:    i % s.Nodes,
+				Timeout: workload.LongTimeout,
 				Request: workload.Request{Kind: workload.List, Delimiter: delimiter},
 			})
 		}
 	}
 	if s.Consistency != "" {
 		plan = append(plan, lab.Operation{
-			Client: 1, Number: 2 * finalNumber, At: settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Read, Keys: workload.Keys(), Quorum: true},
+			Client:  1,
+			Number:  2 * finalNumber,
+			At:      settled,
+			Timeout: workload.LongTimeout,
+			Request: workload.Request{Kind: workload.Read, Keys: workload.Keys(), Quorum: true},
 		})
 	}
 	plan = append(plan, lab.Operation{
-		Client: workload.Clients, Number: 2 * finalNumber, At: settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Snapshot},
+		Client:  workload.Clients,
+		Number:  2 * finalNumber,
+		At:      settled,
+		Timeout: workload.LongTimeout,
+		Request: workload.Request{Kind: workload.Snapshot},
 	})
-	return append(plan, lab.Operation{Number: 2 * finalNumber, At: settled, Timeout: workload.LongTimeout, Request: workload.Request{Kind: workload.Wait}})
+	return append(plan, lab.Operation{
+		Number:  2 * finalNumber,
+		At:      settled,
+		Timeout: workload.LongTimeout,
+		Request: workload.Request{Kind: workload.Wait},
+	})
 }
 
 // failureTrace adds the calls to the trace of the harness, up to the failure.
@@ -245,14 +290,20 @@ func (r *run) failureTrace(result *lab.Result) (trace []lab.TraceEntry) {
 		}
 	}
 	for i := range r.log.Calls {
-		call, a := &r.log.Calls[i], &r.log.Attempts[i]
+		call := &r.log.Calls[i]
+		a := &r.log.Attempts[i]
 		s := lab.TraceEntry{At: a.At, Text: fmt.Sprintf("%s at %s: %s at %.3f s",
 			call.Name, r.Names[a.Node], r.log.DescribeCall(i, withRevisions), call.Returned.Seconds())}
 		if f != nil && f.At == netsim.Time(call.Returned) && f.Where == r.Names[r.Nodes+r.plan[a.Operation].Client] {
 			s.Mark = "violates " + f.Name
 		}
 		if s.Mark != "" || call.Status != oracle.Rejected || !r.wasRetried(i) {
-			s.Call = &lab.TraceCall{Client: r.plan[a.Operation].Client, Operation: a.Operation + 1, Invoked: a.At, Returned: netsim.Time(call.Returned)}
+			s.Call = &lab.TraceCall{
+				Client:    r.plan[a.Operation].Client,
+				Operation: a.Operation + 1,
+				Invoked:   a.At,
+				Returned:  netsim.Time(call.Returned),
+			}
 		}
 		trace = append(trace, s)
 	}

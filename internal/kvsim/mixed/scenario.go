@@ -104,14 +104,15 @@ func (s Scenario) String() string {
 func (s Scenario) Cast() lab.Cast {
 	c := lab.Cast{
 		Nodes:   s.Nodes,
-		Again:   `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
+		Again:   harness.ReplayHint,
 		Release: release.Current.String(),
 	}
 	for i := range s.Nodes {
 		c.Names = append(c.Names, fmt.Sprintf("n%0*d", len(fmt.Sprint(s.Nodes)), i+1)) // shards form in the order of the names
 	}
 	for i := range firstOperator + s.operators() {
-		c.Names, c.Clients = append(c.Names, fmt.Sprintf("c%d", i+1)), append(c.Clients, workload.ClientName(i))
+		c.Names = append(c.Names, fmt.Sprintf("c%d", i+1))
+		c.Clients = append(c.Clients, workload.ClientName(i))
 	}
 	if s.admitsBystander() {
 		c.Names = append(c.Names, bystander.Name)
@@ -177,7 +178,8 @@ func (s Scenario) drawFaults(seed netsim.Seed) (netsim.Schedule, netsim.NodeSet)
 	if s.Nodes > netsim.MaxNodes {
 		unshared = unsharedHosts
 	}
-	settings, preferred := s.settings(seed), netsim.NodeSet(0)
+	settings := s.settings(seed)
+	preferred := netsim.NodeSet(0)
 	for i, region := range s.regions() {
 		if fmt.Sprint(i) == settings.LeaderRegion {
 			preferred = region

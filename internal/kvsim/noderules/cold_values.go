@@ -60,8 +60,9 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 		if !isBlind || ranTimers {
 			return nil
 		}
+		isReplaced := func(record core.Record) bool { return string(record.Key) == harness.VersionKey(request.Key) }
 		for _, load := range r.Output.Loads {
-			if slices.ContainsFunc(load.Records, func(record core.Record) bool { return string(record.Key) == harness.VersionKey(request.Key) }) {
+			if slices.ContainsFunc(load.Records, isReplaced) {
 				return fmt.Errorf("%s loads %q for a write without a condition", r.Names[s.Index], request.Key)
 			}
 		}

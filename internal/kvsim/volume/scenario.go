@@ -70,7 +70,7 @@ func (s Scenario) String() string {
 func (s Scenario) Cast() lab.Cast {
 	c := lab.Cast{
 		Nodes: s.Nodes, Clients: []string{loader: "loader", writer: "writer", operator: "operator", bystanderIndex: bystander.Name},
-		Again:   `Run it with "simulate replay FILE", minimize it with "simulate shrink FILE"`,
+		Again:   harness.ReplayHint,
 		Release: release.Current.String(),
 	}
 	for i := range s.Nodes {
@@ -128,7 +128,8 @@ type generator struct {
 // Draw implements lab.System.
 func (s Scenario) Draw(seed uint64) lab.Case {
 	g := generator{Stream: netsim.Seed(seed).Stream("case"), Scenario: s, scale: s.scale(netsim.Seed(seed)), Case: lab.Case{Seed: seed}}
-	victim, all := g.node(), netsim.FirstNodes(s.Nodes)
+	victim := g.node()
+	all := netsim.FirstNodes(s.Nodes)
 	loaded := formed
 	if s.Event != Restore {
 		loaded = g.fill(formed, all, g.keys, 0)
@@ -139,10 +140,12 @@ func (s Scenario) Draw(seed uint64) lab.Case {
 		overwritten := g.fill(begin, all&^netsim.Nodes(victim), g.keys*g.pick(50, 100, 100)/100, 0)
 		f := g.disruption(victim)
 		f.At, f.For = begin, overwritten-begin+g.Between(0, second)
-		g.Faults, begin = append(g.Faults, f), f.At+f.For
+		g.Faults = append(g.Faults, f)
+		begin = f.At + f.For
 	case Replacement:
 		f := netsim.Fault{Kind: netsim.Wipe, Nodes: netsim.Nodes(victim), At: begin, For: g.Between(100*milli, second)}
-		g.Faults, begin = append(g.Faults, f), f.At+f.For
+		g.Faults = append(g.Faults, f)
+		begin = f.At + f.For
 	case Reshard:
 		shards := 1 + (s.shards(netsim.Seed(seed))+int(g.Below(uint64(s.Nodes/2-1))))%(s.Nodes/2)
 		g.add(operator, victim, begin, second, request{kind: reshard, count: shards})

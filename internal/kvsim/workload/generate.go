@@ -63,11 +63,20 @@ type generator struct {
 // Generate returns the operations for a seed, sorted by client and then by time.
 func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	g := generator{Stream: seed.Stream("workload"), Shape: shape, keys: Keys(), puts: make(map[string]int), additions: make(map[string]int)}
-	g.reads, g.resets, g.conditions, g.transactions = g.drawPercentage(25, 45), g.drawPercentage(10, 30, 70), g.drawPercentage(0, 20, 50), g.drawPercentage(0, 15, 40)
-	g.ids, g.concerns, g.expiries, g.resends = g.drawPercentage(10, 50, 90), g.drawPercentage(0, 30, 70), g.drawPercentage(0, 0, 20), g.drawPercentage(0, 30)
-	g.reverses, g.windows = g.Below(4) == 0, g.drawPercentage(0, 0, 0, 30, 90)
+	g.reads = g.drawPercentage(25, 45)
+	g.resets = g.drawPercentage(10, 30, 70)
+	g.conditions = g.drawPercentage(0, 20, 50)
+	g.transactions = g.drawPercentage(0, 15, 40)
+	g.ids = g.drawPercentage(10, 50, 90)
+	g.concerns = g.drawPercentage(0, 30, 70)
+	g.expiries = g.drawPercentage(0, 0, 20)
+	g.resends = g.drawPercentage(0, 30)
+	g.reverses = g.Below(4) == 0
+	g.windows = g.drawPercentage(0, 0, 0, 30, 90)
 	if shape.Transactional {
-		g.conditions, g.transactions, g.resends = g.drawPercentage(20, 50), g.drawPercentage(30, 60), g.drawPercentage(30, 60)
+		g.conditions = g.drawPercentage(20, 50)
+		g.transactions = g.drawPercentage(30, 60)
+		g.resends = g.drawPercentage(30, 60)
 	}
 	if shape.Consistency != "" {
 		g.touches = g.drawPercentage(0, 10, 30)
@@ -104,12 +113,14 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 			continue
 		}
 		// In a round, the clients use mostly one key. They start either together or at any time.
-		key, spread := pick(&g, pick(&g, favorites...), pick(&g, Keys()...)), pick(&g, 20*netsim.Millisecond, shape.Round)
+		key := pick(&g, pick(&g, favorites...), pick(&g, Keys()...))
+		spread := pick(&g, 20*netsim.Millisecond, shape.Round)
 		for client := range Clients {
-			at, node := start+g.Between(0, spread), int(g.Below(uint64(shape.Nodes)))
+			at := start + g.Between(0, spread)
+			node := g.anyNode()
 			for range g.Below(5) {
 				if g.Below(3) == 0 {
-					node = int(g.Below(uint64(shape.Nodes)))
+					node = g.anyNode()
 				}
 				timeout := pick(&g, g.Between(50*netsim.Millisecond, netsim.Second), g.Between(netsim.Second, LongTimeout), LongTimeout)
 				g.addOperation(lab.Operation{Client: client, At: at, Node: node, Timeout: timeout}, key, g.Below(16) == 0)
@@ -123,7 +134,7 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	mayReshard := !shape.OnlyProbes || shape.Failing == 0
 	if shape.Nodes >= 4 && g.Below(3) == 0 && mayReshard {
 		for _, from := range []netsim.Time{shape.From, (shape.From + shape.To) / 2} {
-			o := lab.Operation{Client: Clients, At: from + g.Between(0, 4*shape.Round), Node: int(g.Below(uint64(shape.Nodes))), Timeout: LongTimeout}
+			o := lab.Operation{Client: Clients, At: from + g.Between(0, 4*shape.Round), Node: g.anyNode(), Timeout: LongTimeout}
 			least := max(1, shape.Nodes/6) // the traffic of a shard grows with the square of its size
 			g.add(o, Request{Kind: Reshard, Shards: least + int(g.Below(uint64(shape.Nodes/2-least+1)))})
 		}
@@ -149,16 +160,19 @@ func Generate(seed netsim.Seed, shape Shape) []lab.Operation {
 	return plan
 }
 
+func (g *generator) anyNode() int { return int(g.Below(uint64(g.Nodes))) }
+
 // addFreshSessions adds three operations for each client at g.Probe, each in a session of its own.
 func (g *generator) addFreshSessions() {
 	for client := range Clients {
 		first := len(g.plan[client])
 		for range 3 {
-			g.addOperation(lab.Operation{Client: client, At: g.Probe, Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout}, pick(g, Keys()...), false)
+			g.addOperation(lab.Operation{Client: client, At: g.Probe, Node: g.anyNode(), Timeout: LongTimeout}, pick(g, Keys()...), false)
 		}
 		for i := first; i < len(g.plan[client]); i++ { // the final reads continue the session from before these
 			r := g.plan[client][i].Request.(Request)
-			r.Fresh, r.Aside = false, true
+			r.Fresh = false
+			r.Aside = true
 			g.plan[client][i].Request = r
 		}
 	}
@@ -193,9 +207,9 @@ func (g *generator) addOutageRounds() {
 
 // drawNode returns a node, which is seldom one of avoided.
 func (g *generator) drawNode(avoided netsim.NodeSet) int {
-	node := int(g.Below(uint64(g.Nodes)))
+	node := g.anyNode()
 	for avoided.Has(netsim.NodeID(node)) && g.Below(4) > 0 {
-		node = int(g.Below(uint64(g.Nodes)))
+		node = g.anyNode()
 	}
 	return node
 }
@@ -206,7 +220,8 @@ func (g *generator) drawNode(avoided netsim.NodeSet) int {
 // remaining bursts.
 func (s Shape) adjustTimeouts(draw netsim.Stream, plan []lab.Operation) {
 	for i := range plan {
-		o, r := &plan[i], plan[i].Request.(Request)
+		o := &plan[i]
+		r := plan[i].Request.(Request)
 		needsAll := s.Failing != 0 && (r.Kind == Watch || r.Kind == Snapshot || r.Concern == "all")
 		switch {
 		case draw.Below(8) == 0:
@@ -232,7 +247,8 @@ func (g *generator) addSnapshots() {
 	}
 	for start := g.From; start < g.To; start += g.Round {
 		for range 2 {
-			g.add(lab.Operation{Client: Clients, At: start + g.Between(0, g.Round/8), Node: int(g.Below(uint64(g.Nodes))), Timeout: pick(g, g.Round, g.Round, 4*g.Round)}, snapshot)
+			at := start + g.Between(0, g.Round/8)
+			g.add(lab.Operation{Client: Clients, At: at, Node: g.anyNode(), Timeout: pick(g, g.Round, g.Round, 4*g.Round)}, snapshot)
 		}
 	}
 	slices.SortStableFunc(g.plan[Clients], func(a, b lab.Operation) int { return cmp.Compare(a.At, b.At) })
@@ -260,7 +276,8 @@ func (g *generator) nextName(client int) string {
 // addOperation adds a read or a write that includes key.
 func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	if g.Chance(g.reads) {
-		r := pick(g, Request{Kind: Read, Keys: []string{key}}, Request{Kind: Read, Keys: []string{key}}, Request{Kind: Read, Keys: g.severalKeys(key)}, Request{Kind: List})
+		single := Request{Kind: Read, Keys: []string{key}}
+		r := pick(g, single, single, Request{Kind: Read, Keys: g.severalKeys(key)}, Request{Kind: List})
 		// A watch waits where a page would be torn, so the operations that check liveness are no watches.
 		if r.Kind == List && !fresh && o.At != g.Probe && len(g.plan[o.Client])%3 != 0 {
 			r.Kind = Watch
@@ -279,7 +296,9 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	if key[0] == 'l' && o.Timeout < LongTimeout/4 { // the lease may stay held, so a wait need not succeed
 		g.add(o, Request{Kind: Wait})
 	}
-	r, keys, name := Request{Kind: Write, Fresh: fresh}, []string{key}, g.nextName(o.Client)
+	r := Request{Kind: Write, Fresh: fresh}
+	keys := []string{key}
+	name := g.nextName(o.Client)
 	if g.Chance(g.transactions) {
 		keys = g.severalKeys(key)
 	}
@@ -288,7 +307,8 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	}
 	r.Quorum = len(keys) > 1 && !oracle.NeedsQuorum(r.Changes) && g.Below(3) == 0
 	if g.Chance(g.concerns) {
-		if r.Concern = pick(g, "majority", "majority", "all"); g.Local && g.Below(3) == 0 {
+		r.Concern = pick(g, "majority", "majority", "all")
+		if g.Local && g.Below(3) == 0 {
 			r.Concern = "local"
 		}
 	}
@@ -298,17 +318,18 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 		r.Concern = "1"
 	}
 	if r.ID == "" && len(g.plan[o.Client]) == 3 && o.At != g.Probe { // early, because it has no effect
-		r.Garbled, r.Once = true, true
+		r.Garbled = true
+		r.Once = true
 	}
 	g.add(o, r)
 	if o.At != g.Probe && g.drawsLateCopy() {
-		late := lab.Operation{Client: o.Client, At: o.At, Node: int(g.Below(uint64(g.Nodes))), Timeout: g.Round}
+		late := lab.Operation{Client: o.Client, At: o.At, Node: g.anyNode(), Timeout: g.Round}
 		g.add(late, Request{Kind: Resend, Stream: true, Aside: true, Once: true})
 	}
 	if r.ID != name || !g.Chance(g.resends) {
 		return
 	}
-	o.Node = int(g.Below(uint64(g.Nodes)))
+	o.Node = g.anyNode()
 	if g.Below(4) == 0 { // the same idempotency key with other changes
 		changes := make([]oracle.Change, len(keys))
 		for i, key := range keys {
@@ -345,7 +366,8 @@ func (g *generator) drawChange(key, name string, optional bool) oracle.Change {
 }
 
 func (g *generator) drawBasicChange(key, name string, optional bool) oracle.Change {
-	c, ttl := oracle.Change{Key: key}, time.Duration(1+g.Below(maxTTL))*time.Second
+	c := oracle.Change{Key: key}
+	ttl := time.Duration(1+g.Below(maxTTL)) * time.Second
 	if key[0] == 'l' {
 		guard := oracle.Change{Key: key, If: oracle.IfLease}
 		acquire := oracle.Change{Key: key, Action: oracle.Acquire, Value: strconv.Quote(name), TTL: ttl}
@@ -357,13 +379,15 @@ func (g *generator) drawBasicChange(key, name string, optional bool) oracle.Chan
 		return pick(g, acquire, acquire, renew, release)
 	}
 	if g.Chance(g.conditions) {
-		if c.If = pick(g, oracle.IfValue, oracle.IfValue, oracle.IfAbsent, oracle.IfPresent); optional && g.Below(2) == 0 {
+		c.If = pick(g, oracle.IfValue, oracle.IfValue, oracle.IfAbsent, oracle.IfPresent)
+		if optional && g.Below(2) == 0 {
 			return c
 		}
 	}
 	keeps := g.touches.Num != 0 && g.Chance(g.touches)
 	if keeps && g.Below(2) == 0 {
-		c.Action, c.TTL = oracle.Touch, ttl
+		c.Action = oracle.Touch
+		c.TTL = ttl
 		return c
 	}
 	reset := keeps || g.Chance(g.resets) || g.additions[key] == oracle.MaxAdditions
@@ -371,23 +395,29 @@ func (g *generator) drawBasicChange(key, name string, optional bool) oracle.Chan
 	case reset && g.Below(4) == 0:
 		c.Action = oracle.Delete
 	case reset && key[0] == 's':
-		c.Action, c.Value = oracle.Put, oracle.InitialSetValue(name)
+		c.Action = oracle.Put
+		c.Value = oracle.InitialSetValue(name)
 	case reset:
 		g.puts[key]++
-		c.Action, c.Value = oracle.Put, fmt.Sprint(oracle.NthCounterPutValue(g.puts[key]))
+		c.Action = oracle.Put
+		c.Value = fmt.Sprint(oracle.NthCounterPutValue(g.puts[key]))
 	case key[0] == 's' && g.Below(4) == 0:
 		c.Action = oracle.Remove
 	case key[0] == 's':
-		c.Action, c.Value = oracle.Insert, strconv.Quote(name)
+		c.Action = oracle.Insert
+		c.Value = strconv.Quote(name)
 	default:
 		amount := oracle.NthAdditionAmount(g.additions[key])
 		g.additions[key]++
-		if c.Action, c.Value = oracle.Add, fmt.Sprint(amount); c.If == oracle.Always && g.Chance(g.conditions) {
+		c.Action = oracle.Add
+		c.Value = fmt.Sprint(amount)
+		if c.If == oracle.Always && g.Chance(g.conditions) {
 			c.Max = oracle.NthCounterPutValue(int(g.Below(uint64(g.puts[key]+2)))) + pick(g, amount, 2*amount)
 		}
 	}
 	if c.Action == oracle.Put && g.Chance(g.expiries) || !reset && g.Chance(g.windows) {
-		c.TTL, c.Refresh = ttl, !reset && g.Below(3) == 0
+		c.TTL = ttl
+		c.Refresh = !reset && g.Below(3) == 0
 	}
 	c.KeepTTL = keeps && c.Action == oracle.Put
 	return c

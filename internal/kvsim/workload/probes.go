@@ -74,7 +74,7 @@ func (g *generator) addProbes() {
 	for start := g.Probe; start+g.Round/4 <= g.Probe+ProbePeriod; start += g.Round / 2 {
 		for client := range Clients {
 			o := lab.Operation{Client: client, At: start + g.Between(0, g.Round/4), Timeout: LongTimeout}
-			for o.Node = int(g.Below(uint64(g.Nodes))); g.isFailing(o.Node); {
+			for o.Node = g.anyNode(); g.isFailing(o.Node); {
 				o.Node = (o.Node + 1) % g.Nodes
 			}
 			first := len(g.plan[client])
@@ -101,7 +101,7 @@ func (g *generator) addWritesAtBrokenNodes() {
 	g.conditions = g.drawPercentage(20)
 	g.resets = g.drawPercentage(60)
 	for at := g.Probe; at < g.Probe+ProbePeriod; at += g.Round / 2 {
-		o := lab.Operation{Client: Clients, At: at, Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout}
+		o := lab.Operation{Client: Clients, At: at, Node: g.anyNode(), Timeout: LongTimeout}
 		for !g.isFailing(o.Node) {
 			o.Node = (o.Node + 1) % g.Nodes
 		}

@@ -181,7 +181,9 @@ func Parse(words, flags []string) (r Request, err error) {
 	if len(words) == 0 {
 		return r, errors.New("the request is missing; for example: read n0")
 	}
-	switch r.Kind, words = Kind(words[0]), words[1:]; r.Kind {
+	r.Kind = Kind(words[0])
+	words = words[1:]
+	switch r.Kind {
 	case Read:
 		r.Keys = slices.Compact(slices.Sorted(slices.Values(words)))
 	case Write:
@@ -283,7 +285,8 @@ func (r *Request) validate() error {
 		if slices.Contains(keys, c.Key) {
 			return fmt.Errorf("key %s is changed twice", c.Key)
 		}
-		if keys = append(keys, c.Key); !isValid(c) {
+		keys = append(keys, c.Key)
+		if !isValid(c) {
 			return fmt.Errorf("invalid change %q; docs/internals/oracle.md lists the changes for each kind of key", FormatChanges([]oracle.Change{*c}))
 		}
 	}
@@ -293,7 +296,8 @@ func (r *Request) validate() error {
 		return fmt.Errorf("unknown key %q (known: %s)", keys[unknown], strings.Join(Keys(), ", "))
 	case r.Kind == Read && len(keys) == 0:
 		return errors.New("read needs at least one key")
-	case r.Kind != Write && (r.Concern != "" || r.Quorum && r.Kind != Read && r.Kind != List || r.ID != "" && r.Kind != Resend), r.Reversed && r.Kind != Resend && r.Kind != List:
+	case r.Kind != Write && (r.Concern != "" || r.Quorum && r.Kind != Read && r.Kind != List || r.ID != "" && r.Kind != Resend),
+		r.Reversed && r.Kind != Resend && r.Kind != List:
 		return fmt.Errorf("the option id, w, quorum or reversed does not apply to %s", r.Kind)
 	case r.Kind == Resend && (r.ID == AutoID || (r.ID != "") == r.Stream):
 		return errors.New("resend needs either the option id=NAME of an earlier write or the option stream")
@@ -332,8 +336,10 @@ func isValid(c *oracle.Change) bool {
 	n, _ := strconv.ParseInt(c.Value, 10, 64)
 	name := strings.Trim(c.Value, `[]"=`)
 	quoted := name != "" && c.Value == strconv.Quote(name) && !strings.Contains(name, ",")
-	resets, writes := c.Action == oracle.Put || c.Action == oracle.Acquire, c.Action != oracle.Delete && c.Action != oracle.Verify
-	if c.Max != 0 && c.Action != oracle.Add || c.TTL != 0 && !writes || c.Refresh && (c.TTL == 0 || resets) || c.If == oracle.IfLease && c.Key[0] != 'l' {
+	resets := c.Action == oracle.Put || c.Action == oracle.Acquire
+	writes := c.Action != oracle.Delete && c.Action != oracle.Verify
+	hasInvalidExpiry := c.TTL != 0 && !writes || c.Refresh && (c.TTL == 0 || resets)
+	if hasInvalidExpiry || c.Max != 0 && c.Action != oracle.Add || c.If == oracle.IfLease && c.Key[0] != 'l' {
 		return false
 	}
 	if c.KeepTTL && (c.Action != oracle.Put || c.Key[0] == 'l') {

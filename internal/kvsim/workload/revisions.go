@@ -70,7 +70,7 @@ func (g *generator) addRevisionOptions(c *oracle.Change, name string) {
 func (g *generator) addRecreationRound(start netsim.Time) {
 	owner := int(g.Below(Clients))
 	for client := range Clients {
-		o := lab.Operation{Client: client, At: start, Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout}
+		o := lab.Operation{Client: client, At: start, Node: g.anyNode(), Timeout: LongTimeout}
 		write := func(c oracle.Change) {
 			c.Key = bytesKey
 			g.add(o, Request{Kind: Write, Changes: []oracle.Change{c}, ID: g.nextName(client)})

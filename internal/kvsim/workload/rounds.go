@@ -16,11 +16,11 @@ import (
 func (g *generator) addContendedRound(key string, start netsim.Time) {
 	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
 	// A command on another key comes first, so that a fault at the start of the round hits an active leader.
-	first := lab.Operation{At: start - 150*netsim.Millisecond, Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout / 8}
+	first := lab.Operation{At: start - 150*netsim.Millisecond, Node: g.anyNode(), Timeout: LongTimeout / 8}
 	g.add(first, Request{Kind: Write, Changes: []oracle.Change{g.drawChange(g.severalKeys(key)[1], g.nextName(0), false)}, ID: g.nextName(0)})
 	conditions, writer, spread := g.drawPercentage(0, 100), int(g.Below(Clients)), pick(g, 40*netsim.Millisecond, 200*netsim.Millisecond)
 	for client := range Clients {
-		o := lab.Operation{Client: client, At: start + g.Between(0, spread), Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout * 3 / 4}
+		o := lab.Operation{Client: client, At: start + g.Between(0, spread), Node: g.anyNode(), Timeout: LongTimeout * 3 / 4}
 		write := func(id, concern string) {
 			g.add(o, Request{Kind: Write, Changes: []oracle.Change{g.drawChange(key, g.nextName(client), false)}, ID: id, Concern: concern})
 		}
@@ -100,7 +100,7 @@ func (g *generator) addGuardedRound(start netsim.Time) {
 	const lease = "l0"
 	holder, ttl := int(g.Below(Clients)), time.Duration(1+g.Below(maxTTL))*time.Second
 	for client := range Clients {
-		o := lab.Operation{Client: client, At: start, Node: int(g.Below(uint64(g.Nodes))), Timeout: LongTimeout}
+		o := lab.Operation{Client: client, At: start, Node: g.anyNode(), Timeout: LongTimeout}
 		write := func(changes ...oracle.Change) { g.add(o, Request{Kind: Write, Changes: changes}) }
 		if client == holder {
 			write(oracle.Change{Key: lease, Action: oracle.Acquire, Value: strconv.Quote(g.nextName(client)), TTL: ttl})
