@@ -13,12 +13,14 @@ import (
 // below.
 type requestOutcome uint8
 
+const lastStatus = requestOutcome(wire.StatusLate)
+
 // These request outcomes are decided by the HTTP layer, not by the state machine. Their values are greater than every
 // wire.Status.
 const (
-	outcomeInvalid   requestOutcome = iota + 33 // rejected before reaching the machine: 400, 404 or 413
-	outcomeAbandoned                            // no response, because the client disconnected or the node is stopping
-	outcomeUnknown                              // an abandoned write or membership change, which may have taken effect
+	outcomeInvalid   = lastStatus + 1 + iota // rejected before reaching the machine: 400, 404 or 413
+	outcomeAbandoned                         // no response, because the client disconnected or the node is stopping
+	outcomeUnknown                           // an abandoned write or membership change, which may have taken effect
 	outcomeCount
 )
 
