@@ -149,7 +149,7 @@ func (i *backupImporter) handleImportResult(c *call, r callResult) {
 		return
 	}
 	i.retryLater(cmp.Or(r.reason, "A shard is unavailable or overloaded"))
-	if r.status == wire.StatusFull && i.config.hasStoreBudget() { // otherwise the node would read the whole backup in vain, over and over
+	if r.status == wire.StatusFull && i.config.hasStoreBudget() { // otherwise the node would read the whole backup repeatedly
 		i.pausedUntil = i.retryAt
 	}
 }

@@ -22,7 +22,7 @@ type coldValues struct {
 	ejecting bool // the last step has left values to eject
 }
 
-// newLoader returns the loader of a new incarnation. old is that of the previous one, or nil.
+// newLoader returns the loader of a new incarnation. old is the previous loader, or nil.
 func (cv *coldValues) newLoader(c *Config, s *store.Store, old *loader.Loader) *loader.Loader {
 	config := loader.Config{
 		Bytes:    c.Limits.LoadBytes,

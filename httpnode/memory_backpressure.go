@@ -76,7 +76,7 @@ type writeBacklog struct {
 	limit  int // bytes; 0: none
 	bytes  int
 	sizes  outbox.Queue[core.Position, int]
-	synced chan struct{} // closed by the next sync; nil if nobody has waited for it
+	synced chan struct{} // closed by the next sync; nil if it has no waiters
 	since  time.Time     // when synced was made
 }
 

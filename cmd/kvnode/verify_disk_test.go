@@ -205,7 +205,7 @@ func TestDamagedColdValuesWithSiblings(t *testing.T) {
 	t.Parallel()
 	c := newColdCluster(t, 3)
 	c.damageValues(t, 140, 141)
-	r := c.retry(t, 0, "GET", coldPath(140), "") // no client asks for the other value
+	r := c.retry(t, 0, "GET", coldPath(140), "") // no client requests the other value
 	if !strings.Contains(r.Text, coldValue(140)) {
 		t.Fatalf("%d %.200s", r.Status, r.Text)
 	}

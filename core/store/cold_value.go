@@ -16,7 +16,7 @@ type ColdValue struct {
 	Hash uint64 // XXH64
 }
 
-// ColdValueOf returns what remains in memory when value is ejected.
+// ColdValueOf returns the summary that stays in memory when value is ejected.
 func ColdValueOf(value []byte) ColdValue {
 	return ColdValue{Size: uint32(len(value)), Hash: xxhash.Sum64(value)}
 }

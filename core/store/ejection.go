@@ -69,7 +69,7 @@ type ejectionPass struct {
 	store   *Store
 	budget  int64
 	durable uint64
-	// work is what remains of Limits.Ejected. Passing a value that is pinned or not durable is free, so that repeated
+	// work is the remainder of Limits.Ejected. Passing a value that is pinned or not durable is free, so that repeated
 	// calls come to an end. The caller bounds the number of such values.
 	work int
 	kept uint64 // the lowest position of the values that the hand has passed and left resident

@@ -353,7 +353,7 @@ func (l *Log) reportFailure() {
 func (l *Log) Close() error {
 	defer logbuf.Drain(l.logger)
 	err := l.closeStore()
-	if errors.Is(err, errReadHangs) { // Pebble may go on compacting, so nobody else may open the directory
+	if errors.Is(err, errReadHangs) { // Pebble may still be compacting, so the directory must stay locked
 		return err
 	}
 	return errors.Join(err, l.watermark.close(), l.lock.Close())

@@ -55,7 +55,7 @@ const (
 var errReadHangs = errors.New("disk: a read hangs, so the data directory stays in use until the process exits")
 
 // readGate tracks the running reads, because Pebble must not be closed during one. Unlike with a sync.RWMutex, a read
-// that hangs blocks nobody else for long. The zero value is an open gate.
+// that hangs blocks no other reader for long. The zero value is an open gate.
 type readGate struct {
 	mu      sync.Mutex
 	running map[*runningRead]struct{}

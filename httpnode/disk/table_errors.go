@@ -32,7 +32,7 @@ func (s *pebbleStore) onCorruption(info pebble.DataCorruptionInfo) {
 	}
 }
 
-// isInReadValue reports whether readValue is on the stack. Pebble's event does not tell who has met the damage.
+// isInReadValue reports whether readValue is on the stack. Pebble's event does not identify the reader.
 func isInReadValue() bool {
 	var callers [64]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])

@@ -78,7 +78,7 @@ func isAffordable(s *store.Store, request *wire.Checksums, keys int) bool {
 	return affordable == request.Slots
 }
 
-// Redact returns a request that gets the same response from s, but whose sums only tell which buckets match.
+// Redact returns a request that gets the same response from s, but whose sums reveal only which buckets match.
 func Redact(s *store.Store, request *wire.Checksums, keys int) *wire.Checksums {
 	redacted := *request
 	redacted.Sums = make([]uint64, len(request.Sums))

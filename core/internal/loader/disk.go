@@ -144,7 +144,7 @@ func (l *Loader) handleFailedRead(j *job) {
 	}
 }
 
-// isDiskLate reports whether a read is overdue. New jobs then ask a sibling at once.
+// isDiskLate reports whether a read is overdue. New jobs then fetch from a sibling at once.
 func (l *Loader) isDiskLate() bool {
 	return len(l.reads) > 0 && l.isOverdue(&l.reads[0])
 }

@@ -12,7 +12,7 @@ func (l *Loader) IsWrongRead(id uint64, i int, value []byte) bool {
 	return at >= 0 && i < len(l.reads[at].jobs) && !l.reads[at].jobs[i].identifies(value)
 }
 
-// IsWrongFetch reports whether id is that of a fetch, and value differs from the one that it seeks.
+// IsWrongFetch reports whether id identifies a fetch that expects a different value.
 func (l *Loader) IsWrongFetch(id uint64, value []byte) bool {
 	f, ok := l.fetches[id]
 	return ok && !f.job.identifies(value)

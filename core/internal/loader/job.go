@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// version identifies a value and the record that holds it. The position tells apart two writes of the same value,
+// version identifies a value and the record that holds it. The position distinguishes two writes of the same value,
 // between which a read may have seen another.
 type version struct {
 	key      string

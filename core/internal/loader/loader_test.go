@@ -57,7 +57,7 @@ func TestPinsOfCommandsDoNotDelayPointReads(t *testing.T) {
 	r := newRig(t, 1)
 	v, _ := r.store.Lookup("a")
 	r.Need(v)
-	r.Await(nil, Command, func() {}) // it goes on to wait for its log
+	r.Await(nil, Command, func() {}) // it continues to wait for its log
 	point := r.start(Point, "b")
 	r.serveDisk()
 	r.want(point, "done")

@@ -141,7 +141,7 @@ func (r *rig) serveDisk() {
 	}
 }
 
-// reply answers the oldest fetch, which must have gone to sibling. A nil value is a refusal.
+// reply responds to the oldest fetch, which must have gone to sibling. A nil value is a refusal.
 func (r *rig) reply(sibling view.IncarnationID, value []byte) {
 	r.t.Helper()
 	if len(r.toSiblings) == 0 || r.toSiblings[0].sibling != sibling {

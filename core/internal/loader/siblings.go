@@ -46,8 +46,8 @@ func (l *Loader) tryNextSibling(j *job, isDue bool) {
 	j.asked = append(j.asked, siblings[next])
 }
 
-// siblingsFor returns the siblings that j may ask. There are none if it only serves other siblings: two nodes that lack
-// a value would ask each other forever.
+// siblingsFor returns the siblings that j may query. There are none if it only serves other siblings: two nodes that lack
+// a value would query each other forever.
 func (l *Loader) siblingsFor(j *job) []view.IncarnationID {
 	if !j.mayFetch() {
 		return nil
@@ -56,7 +56,7 @@ func (l *Loader) siblingsFor(j *job) []view.IncarnationID {
 }
 
 // ReceiveFetch handles a sibling's reply, and reports whether a job was waiting for it. refused means that the sibling
-// cannot read the key either. A sibling with another value, or none, is asked again until the timeout, because
+// cannot read the key either. A sibling with another value, or none, is queried again until the timeout, because
 // replication is likely to change the key on one side.
 func (l *Loader) ReceiveFetch(id uint64, value []byte, refused bool) bool {
 	f, ok := l.fetches[id]

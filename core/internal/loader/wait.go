@@ -127,7 +127,7 @@ func (l *Loader) admitWaits(n *lane) {
 			w.bytes = l.sizeOf(w.keys)
 		}
 		switch {
-		case w.class == Sibling && l.host.Now()-w.since >= l.config.Timeout: // the sibling has given up or asked again
+		case w.class == Sibling && l.host.Now()-w.since >= l.config.Timeout: // the sibling has timed out or retried
 			l.fail(w, w.keys[0])
 		case l.fits(n.pinned, w.bytes):
 			l.admit(w)

@@ -56,7 +56,7 @@ func (s *Server) Damage(key string) {
 	SetMapEntry(&s.damaged, VersionKey(key), s.Readable.Durable[VersionKey(key)])
 }
 
-// readDurable returns what the disk delivers for a durable record.
+// readDurable returns the result of reading a durable record.
 func (s *Server) readDurable(key string, draw *netsim.Stream, outbox *shell.Outbox) []byte {
 	value := s.Readable.Durable[key]
 	if len(value) == 0 {

@@ -21,7 +21,7 @@ type Tracker struct {
 	keys         [keysPerTracker]trackedKey
 }
 
-// trackedKey is what a Tracker knows about one key. Values count up from 1; 0 means that there is no value.
+// trackedKey is a Tracker's state for one key. Values count up from 1; 0 means that there is no value.
 type trackedKey struct {
 	sent    int          // the last value that was sent
 	known   int          // the last value that was acknowledged, or read

@@ -263,7 +263,7 @@ func (n *limitedNode) addReplica(keys int) error {
 	if err != nil {
 		return err
 	}
-	_, err = pollUntil(reshardTimeout, "the new replica lacks keys", func() (bool, error) {
+	_, err = pollUntil(reshardTimeout, "the new replica is missing keys", func() (bool, error) {
 		status, err := n.fetchStatus(added[0])
 		return status.isServingShard(added[0]) && status.Keys == uint64(keys), err
 	})

@@ -18,7 +18,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 )
 
-// errNeedsDocker is the error of a row that is skipped for lack of a Docker engine.
+// errNeedsDocker is the error of a row that is skipped because Docker is unavailable.
 var errNeedsDocker = errors.New("needs Docker on Linux")
 
 // containers runs the servers of one system in containers without swap. Their memory limit includes the page cache. They
@@ -107,7 +107,7 @@ func (c *containers) attribute(processes []*nodeproc.Process) error {
 func (c *containers) checkMemory() error {
 	killed, err := c.inspect("OOMKilled")
 	if slices.Contains(killed, "true") {
-		return fmt.Errorf("the system cannot run in %d MiB: a server was killed for lack of memory", c.memory>>20)
+		return fmt.Errorf("the system cannot run in %d MiB: a server ran out of memory and was killed", c.memory>>20)
 	}
 	return err
 }
