@@ -204,6 +204,10 @@ type Response struct {
 
 	// NoQuorum reports for a plain read that this node sees no quorum of the shard, so that the result may be old.
 	NoQuorum bool
+
+	// Unreadable reports for StatusForming that neither a disk nor another replica has delivered a cold value that the
+	// request needs. The request has had no effect, and Reason names the key.
+	Unreadable bool
 }
 
 // ReshardProgress is the progress of a reshard.

@@ -159,6 +159,7 @@ type callResult struct {
 	lateAt  time.Duration // for an internal task: call.lateAt
 
 	overBudget bool // with wire.StatusFull: there is no room for the idempotency record
+	unreadable bool // with wire.StatusForming: no source has delivered a cold value
 }
 
 func (r *callResult) isWrite() bool { return coordinator.IsWrite(r.status) }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/internal/loader"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
@@ -221,12 +220,7 @@ func (cv *coldValues) receiveFetched(reply *wire.Reply) bool {
 // unreadableResult returns the result of a call that has had no effect, because no source has delivered the value of key.
 // All releases pass its status and reason on to the client, also for a write.
 func (e *nodeEnv) unreadableResult(key string) callResult {
-	const format = "%s%q: the disk of %s is damaged or hangs, and no other replica has supplied it. Try again later, or overwrite the key"
-	return callResult{status: wire.StatusForming, reason: fmt.Sprintf(format, coordinator.UnreadablePrefix, key, e.config.Address)}
-}
-
-// IsUnreadable reports whether the request has failed without effect, because neither a disk nor another replica has
-// delivered a cold value that it needs. Reason names the key.
-func (r *Response) IsUnreadable() bool {
-	return coordinator.IsUnreadable(r.Status, r.Reason)
+	const format = "Cannot read the value of key %q: the disk of %s is damaged or hangs, and no other replica has supplied it. " +
+		"Try again later, or overwrite the key"
+	return callResult{status: wire.StatusForming, reason: fmt.Sprintf(format, key, e.config.Address), unreadable: true}
 }

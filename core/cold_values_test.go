@@ -109,7 +109,7 @@ func TestValueThatAllReplicasHaveLost(t *testing.T) {
 			id := c.do(name, request)
 			c.advance(time.Second)
 			r := c.replies[id]
-			if !r.IsUnreadable() || !strings.Contains(r.Reason, `"a"`) {
+			if !r.Unreadable || !strings.Contains(r.Reason, `"a"`) {
 				t.Errorf("request %d at %s: %.200s; want a rejection that names the key", i, name, c.answer(id))
 			}
 		}

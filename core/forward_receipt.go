@@ -5,7 +5,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
-	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -114,7 +113,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case reply.Status == wire.StatusRefused && (rt.peers[from].stopping || c.tries < len(rt.configuration.Shard(c.shard).Serving)):
 		rt.waiting.dropForward(c, reply.Counter)
 		rt.retryReadAtNextOwner(c)
-	case coordinator.IsUnreadable(reply.Status, reply.Reason) && rt.hasUntriedOwner(c):
+	case reply.IsUnreadable() && rt.hasUntriedOwner(c):
 		// Another owner may have a different version, or be cut off from this one. The attempt stays registered, so that
 		// pickOwner avoids its target.
 		rt.retryReadAtNextOwner(c)
@@ -122,7 +121,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		r := callResult{
 			status: reply.Status, value: reply.Value, context: reply.Context, merged: true, clock: reply.Clock,
 			dot: reply.Dot, reason: reply.Reason, have: reply.Have, expires: reply.Expires,
-			overBudget: reply.IsOverBudget(rt.configuration),
+			overBudget: reply.IsOverBudget(rt.configuration), unreadable: reply.IsUnreadable(),
 		}
 		if r.status == wire.StatusAnswered {
 			r.count = reply.Count

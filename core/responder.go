@@ -125,6 +125,7 @@ func (rp *responder) respond(c *call, r callResult) {
 	response.Dot = r.dot
 	response.Count = r.count
 	response.Reason = r.reason
+	response.Unreadable = r.unreadable
 	response.Clock = r.clock
 	response.Expires = r.expires
 	response.Have = r.have
@@ -177,6 +178,9 @@ func (rp *responder) replyToForwardedCall(c *call, r callResult) {
 	}
 	if r.overBudget {
 		reply.MarkOverBudget(rp.configuration)
+	}
+	if r.unreadable {
+		reply.MarkUnreadable()
 	}
 	switch {
 	case !r.status.RevealsState():

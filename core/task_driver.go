@@ -79,7 +79,7 @@ func (d *taskDriver) execute(t *drivenTask) {
 	if r := &out.Response; out.HasResponse {
 		t.respond(callResult{
 			status: r.Status, reason: r.Reason, value: r.Value, context: r.Context, merged: r.Merged,
-			dot: r.Dot, clock: r.Clock, expires: r.Expires, after: t.after,
+			dot: r.Dot, clock: r.Clock, expires: r.Expires, after: t.after, unreadable: r.Unreadable,
 		})
 	}
 }
@@ -98,7 +98,8 @@ func (d *taskDriver) send(t *drivenTask, q *coordinator.Request) {
 		}
 		d.resume(t, id, coordinator.Result{
 			Status: r.status, Reason: r.reason, Value: r.value, Context: r.context, Merged: r.merged,
-			Dot: r.dot, Clock: r.clock, Expires: r.expires, Have: r.have, LateAt: r.lateAt, OverBudget: r.overBudget,
+			Dot: r.dot, Clock: r.clock, Expires: r.expires, Have: r.have, LateAt: r.lateAt,
+			OverBudget: r.overBudget, Unreadable: r.unreadable,
 		})
 	})
 	if q.IsWhole {

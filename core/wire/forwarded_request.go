@@ -222,7 +222,7 @@ type Reply struct {
 	Context causal.Packed // causal context of the request and the version read or written, without retired replicas
 	Clock   hlc.Time      // timestamp of that version
 	Dot     causal.Dot
-	Count   uint64   // OpKeyCount, or see MarkOverBudget; the encoding of 0.3.0 also uses it for Expires
+	Count   uint64   // OpKeyCount, or see MarkOverBudget and MarkUnreadable; the encoding of 0.3.0 also uses it for Expires
 	Reason  string   // empty for StatusAnswered
 	Have    []byte   // OpList: a vector that the returned keys cover, encoded by causal.AppendVector
 	Expires hlc.Time // expiry time of the version; zero if it does not expire
@@ -245,6 +245,13 @@ func (b *Reply) IsOverBudget(c *view.Configuration) bool {
 	}
 	return strings.HasPrefix(b.Reason, "Idempotency records have used up") // release 0.6.0 sends no other sign
 }
+
+// MarkUnreadable marks a reply with StatusForming as the failure to read a cold value. Earlier releases ignore the mark,
+// whereas they could not decode a new status.
+func (b *Reply) MarkUnreadable() { b.Count = 1 }
+
+// IsUnreadable reports whether the request has failed because a cold value is unreadable.
+func (b *Reply) IsUnreadable() bool { return b.Status == StatusForming && b.Count == 1 }
 
 func (*Reply) kind() kind { return kindReply }
 

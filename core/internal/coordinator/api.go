@@ -99,6 +99,7 @@ type Result struct {
 	Merged  bool // Context includes that of the request
 
 	OverBudget bool // with wire.StatusFull: there is no room for the idempotency record
+	Unreadable bool // with wire.StatusForming: no source has delivered a cold value
 
 	Dot     causal.Dot // of the version that was read or written
 	Clock   hlc.Time   // its timestamp

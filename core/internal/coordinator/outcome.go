@@ -134,7 +134,7 @@ func (t *transaction) respondWithDecision(d *hidden.Decision, r Result) {
 	case d.Large && outcome.Failed < len(t.Changes):
 		t.send(Request{Key: t.Changes[outcome.Failed].Key, Context: t.seen}, func(now Result) {
 			if !now.Status.Succeeded() { // a failure without a value would claim that the key does not exist
-				t.respondToClient(Result{Status: now.Status, Reason: now.Reason})
+				t.respondToClient(Result{Status: now.Status, Reason: now.Reason, Unreadable: now.Unreadable})
 				return
 			}
 			failure := &outcome.Effects[0]

@@ -257,7 +257,7 @@ func (t *transaction) undo() {
 // giveWay ends an attempt that was rejected, and makes another one if that may succeed.
 func (t *transaction) giveWay(r Result) {
 	t.undo()
-	isBrief := r.Status == wire.StatusBusy || r.Status == wire.StatusForming && !IsUnreadable(r.Status, r.Reason)
+	isBrief := r.Status == wire.StatusBusy || r.Status == wire.StatusForming && !r.Unreadable
 	again := isBrief || r.Status == wire.StatusUnknown || t.doubt && !r.rejectsKey() && !t.leavesRetryToClient(&r)
 	if r.Status == wire.StatusNoMajority && !t.Alone && !t.NeedsQuorum() {
 		t.note(WithoutQuorum)

@@ -256,12 +256,3 @@ func (w *write) respondToClient(r Result) {
 func (w *write) mayHaveLostRecord() bool {
 	return w.uncertain && hidden.StreamCallOf(w.ID).Exists()
 }
-
-// UnreadablePrefix begins the reason of a request that has failed because a cold value is unreadable. Such a request has
-// no status of its own, which earlier releases could not decode.
-const UnreadablePrefix = "Cannot read the value of key "
-
-// IsUnreadable reports whether a status and its reason mean that a cold value is unreadable.
-func IsUnreadable(status wire.Status, reason string) bool {
-	return status == wire.StatusForming && strings.HasPrefix(reason, UnreadablePrefix)
-}

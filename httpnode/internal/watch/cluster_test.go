@@ -140,7 +140,7 @@ func (n *machineNode) Submit(ctx context.Context, request core.Request, timeout 
 	n.received.Add(int64(len(r.Value)))
 	key := n.unreadable.Load()
 	if key != nil && q.Values && bytes.Contains(r.Value, []byte(*key)) {
-		return core.Response{Status: wire.StatusForming, Reason: fmt.Sprintf("Cannot read the value of key %q", *key)}
+		return core.Response{Status: wire.StatusForming, Unreadable: true, Reason: fmt.Sprintf("Cannot read the value of key %q", *key)}
 	}
 	return r
 }

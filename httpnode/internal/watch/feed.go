@@ -196,7 +196,7 @@ func (f *feed) fetchParts(ctx, patient context.Context, q *wire.Listing, changes
 			r = f.hub.node.Submit(ctx, request, shardTimeout)
 		}
 		// The feed starts over behind an unreadable value. Each watcher then catches up, and only those that need it fail.
-		if r.Status == wire.StatusUncovered || r.IsUnreadable() {
+		if r.Status == wire.StatusUncovered || r.Unreadable {
 			break
 		}
 		part, err := wire.ReadPart(r.Value)

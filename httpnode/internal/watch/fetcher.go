@@ -102,7 +102,7 @@ func (f *fetcher) addPart(ctx context.Context, p *page.Page, part *fetch.Part) f
 		return fetchFailed
 	case status == wire.StatusUncovered:
 		return fetchCompacted
-	case part.Response.IsUnreadable():
+	case part.Response.Unreadable:
 		f.unreadable = part.Response.Reason
 		return fetchFailed
 	case status != wire.StatusAnswered:
