@@ -7,10 +7,7 @@ import (
 	"strconv"
 )
 
-const (
-	revisionHeader = "Sequitur-Revision"
-	ifRevision     = "if-revision" // the name of the condition in a transaction
-)
+const revisionHeader = "Sequitur-Revision"
 
 // preferRevisions is the header that adds revisions to listings, events and the results of a transaction.
 var preferRevisions = [2]string{"Prefer", "revisions"}
@@ -64,9 +61,12 @@ func (s *Store) ReadItems(ctx context.Context, keys ...string) (map[string]Item,
 
 // IfRevision makes a write fail with [NotMet] unless the key exists and has the given revision. An empty revision is
 // [Invalid]; use [IfAbsent] for a missing key. All nodes must run release 0.7.0 or later.
+//
+// It can be combined with another condition. Add [IfMatch] if the key also gets plain writes, since concurrent ones can
+// have the same revision.
 func IfRevision(r Revision) Option {
 	return Option{applyKey: func(c *keyChange) {
-		c.condition = [2]string{ifRevision, string(r)}
+		c.revision = r
 		if n, err := strconv.ParseUint(string(r), 10, 64); err != nil || n == 0 {
 			reason := fmt.Sprintf("the revision must be a positive decimal number, got %.100q", r)
 			if r == "" {

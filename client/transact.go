@@ -42,6 +42,9 @@ func (s *Store) Transact(
 		}
 		w := newWrite(parts)
 		for _, key := range keys {
+			if c := w.changeForKey(key); c != nil && c.revision != "" {
+				w.markInvalid(key, "Transact sets its own condition on the keys that it reads; use IfRevision with Write instead")
+			}
 			unchanged[key].addToWrite(w)
 		}
 		w.rejectCallerIdempotencyKey("Transact")

@@ -28,7 +28,7 @@ import (
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
 	template := newSingleKeyWrite(newPutChange(key, nil), options)
 	template.rejectCallerIdempotencyKey("Update")
-	if template.changes[0].condition[0] != "" {
+	if template.changes[0].hasCondition() {
 		template.markInvalid(key, "Update sets its own condition; use IfAbsent, IfExists and IfMatch with Put or Delete instead")
 	}
 	if template.changes[0].previousInto != nil {

@@ -10,8 +10,8 @@ import (
 //
 // [TTL], [SlidingTTL], [KeepTTL], [AtLeast], [AtMost], [Previous], [ReturnRevision] and conditions such as [IfAbsent]
 // and [IfMatch] apply to one key. All other options apply to the write as a whole. In [Store.Write], pass the first kind
-// to a part such as [Put], and the second kind to Write itself. A key has at most one condition: if its options have
-// several, only the last applies.
+// to a part such as [Put], and the second kind to Write itself. A key has at most one condition besides
+// [IfRevision]: if its options have several, only the last applies.
 type Option struct {
 	applyKey   func(*keyChange)
 	applyWrite func(*writeBuilder)

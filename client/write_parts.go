@@ -68,6 +68,7 @@ type keyChange struct {
 
 	key       string
 	condition [2]string // name and value of a conditional header; empty if unconditional
+	revision  Revision  // the revision that the key must have; empty if any
 	lease     *Lease    // the lease that the key must hold; nil if none
 	err       *Error    // set if the change is invalid
 
@@ -177,15 +178,18 @@ func (c *keyChange) modifiesKey() bool {
 // dependsOnExpiry reports whether the change keeps the value or the expiry time of its key, and replaces the other.
 func (c *keyChange) dependsOnExpiry() bool { return c.Touch || c.KeepTTL }
 
+// hasCondition reports whether the change has an option such as IfAbsent or IfRevision.
+func (c *keyChange) hasCondition() bool { return c.condition[0] != "" || c.revision != "" }
+
 // isConditional reports whether the change depends on the current value of its key.
 func (c *keyChange) isConditional() bool {
-	return c.condition[0] != "" || c.lease != nil || c.hasBounds() || c.Holder != nil || c.TTL != "" && c.isUpdate()
+	return c.hasCondition() || c.lease != nil || c.hasBounds() || c.Holder != nil || c.TTL != "" && c.isUpdate()
 }
 
 // needsTransaction reports whether the route for one key cannot express the change, or an older release would ignore a
 // part of it there. In a transaction, all releases reject unknown fields.
 func (c *keyChange) needsTransaction() bool {
-	return c.lease != nil || c.condition[0] == ifValue || c.condition[0] == ifRevision || c.KeepTTL || c.previousInto != nil
+	return c.lease != nil || c.condition[0] == ifValue || c.revision != "" || c.KeepTTL || c.previousInto != nil
 }
 
 // invalidReason returns why the change is invalid, or "" if it is valid.
@@ -229,6 +233,7 @@ func (c keyChange) addToWrite(w *writeBuilder) {
 	case c.modifiesKey() && other.modifiesKey() && !(c.isSetChange() && other.isSetChange()):
 		w.markInvalid(c.key, "the write changes this key twice; combine the changes into one part")
 	case c.condition[0] != "" && other.condition[0] != "" && c.condition != other.condition,
+		c.revision != "" && other.revision != "" && c.revision != other.revision,
 		c.lease != nil && other.lease != nil && c.lease != other.lease:
 		w.markInvalid(c.key, "the write has two different conditions for this key; use only one")
 	case c.TTL != "" && other.TTL != "" && (c.TTL != other.TTL || c.Refresh != other.Refresh):
@@ -237,16 +242,20 @@ func (c keyChange) addToWrite(w *writeBuilder) {
 		w.markInvalid(c.key, "the write has two options ReturnRevision for this key; use only one")
 	}
 	other.revisionInto = cmp.Or(c.revisionInto, other.revisionInto)
-	condition, lease := cmp.Or(c.condition, other.condition), cmp.Or(c.lease, other.lease)
+	other.condition = cmp.Or(c.condition, other.condition)
+	other.revision = cmp.Or(c.revision, other.revision)
+	other.lease = cmp.Or(c.lease, other.lease)
 	if other.modifiesKey() {
 		other.Insert = concatElements(other.Insert, c.Insert)
 		other.Remove = concatElements(other.Remove, c.Remove)
 		other.TTL = cmp.Or(other.TTL, c.TTL)
 		other.Refresh = other.Refresh || c.Refresh
 	} else {
+		c.condition = other.condition
+		c.revision = other.revision
+		c.lease = other.lease
 		*other = c
 	}
-	other.condition, other.lease = condition, lease
 }
 
 // concatElements concatenates a and b without modifying either, because a Part may be reused.
@@ -260,7 +269,7 @@ type transactionChange struct {
 	IfNoneMatch string          `json:"if-none-match,omitempty"`
 	IfValue     json.RawMessage `json:"if-value,omitempty"`
 	IfLease     int64           `json:"if-lease,omitempty"`
-	IfRevision  string          `json:"if-revision,omitempty"`
+	IfRevision  Revision        `json:"if-revision,omitempty"`
 	Previous    bool            `json:"previous,omitempty"`
 }
 
@@ -274,12 +283,10 @@ func encodeKey(key string) any {
 
 // toTransactionChange returns the JSON form that the change has within a transaction.
 func (c *keyChange) toTransactionChange() transactionChange {
-	l := transactionChange{Key: encodeKey(c.key), keyChange: c, Previous: c.previousInto != nil}
+	l := transactionChange{Key: encodeKey(c.key), keyChange: c, IfRevision: c.revision, Previous: c.previousInto != nil}
 	switch header, tags := c.condition[0], c.condition[1]; {
 	case header == ifValue:
 		l.IfValue = json.RawMessage(tags)
-	case header == ifRevision:
-		l.IfRevision = tags
 	case header == "If-None-Match":
 		l.IfNoneMatch = tags
 	case strings.Contains(tags, ","):

@@ -105,6 +105,7 @@ func TestKeyCommands(t *testing.T) {
 		{"delete|p|--previous|--print-revision|--json", exitOK, `{"deleted":0}` + "\n"},
 		{"delete|p|--previous|--prefix", exitUsage, "cannot be used with --previous"},
 		{"put|p|1|--if-revision=", exitUsage, "positive decimal number"},
+		{"put|p|1|--if-revision=1|--if-absent", exitUsage, "cannot be combined"},
 		{"put|p|1|--if-revision=0", exitUsage, "positive decimal number"},
 
 		{"put|f|--file|" + file(t, "logo.png", "\x89\x00\n"), exitOK, "OK\n"},
@@ -150,6 +151,9 @@ func TestRevisionFlags(t *testing.T) {
 		revision = lastLine(exitOK, write)
 		lastLine(exitNotMet, write)
 	}
+	lastLine(exitNotMet, "put k 1 --if-value 2 --print-revision --if-revision "+revision)
+	lastLine(exitNotMet, "put k 1 --if-value 1 --print-revision --if-revision 1")
+	revision = lastLine(exitOK, "put k 1 --if-value 1 --print-revision --if-revision "+revision)
 	want := fmt.Sprintf(`{"key":"k","value":1,"revision":%q}`, revision)
 	for _, read := range []string{"get k", "get k --prefix"} {
 		if got := lastLine(exitOK, read+" --print-revision --json"); got != want {

@@ -34,7 +34,7 @@ type conditionFlags struct {
 	absent, exists bool
 	value, tag     string
 	revision       string
-	given          []client.Option // the condition, if there is one; set by parse
+	given          []client.Option // the conditions; set by parse
 }
 
 func (c *conditionFlags) addTo(command *cobra.Command) {
@@ -68,15 +68,17 @@ func (c *conditionFlags) parse(cmd *cobra.Command, asString bool) error {
 		}
 		c.given = append(c.given, client.IfMatch(`"`+tag+`"`))
 	}
+	if len(c.given) > 1 {
+		return usagef("a write takes at most one of --if-absent, --if-exists, --if-value and --if-match; got %d", len(c.given))
+	}
 	if cmd.Flags().Changed("if-revision") {
+		if c.absent {
+			return usagef("--if-revision requires that the key exists, so it cannot be combined with --if-absent")
+		}
 		if n, err := strconv.ParseUint(c.revision, 10, 64); err != nil || n == 0 {
 			return usagef("--if-revision must be a positive decimal number, got %.100q", c.revision)
 		}
 		c.given = append(c.given, client.IfRevision(client.Revision(c.revision)))
-	}
-	if len(c.given) > 1 {
-		return usagef("a write takes at most one of --if-absent, --if-exists, --if-value, --if-match and --if-revision; got %d",
-			len(c.given))
 	}
 	return nil
 }
