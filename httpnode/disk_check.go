@@ -24,6 +24,11 @@ type checkedLog interface {
 	CheckNow() diskcheck.Status
 }
 
+func asCheckedLog(log Log) (checkedLog, bool) {
+	checked, ok := log.(checkedLog)
+	return checked, ok && !isWrapper(log)
+}
+
 // repairSource is the diskcheck.Source of the engine's log.
 type repairSource struct{ engine *engine }
 
@@ -59,7 +64,7 @@ func (s repairSource) Repaired(lost []core.Record) {
 // diskCheck returns the state of the log's checks, after requesting one if start is set. It returns nil if the log has
 // no files to check.
 func (e *engine) diskCheck(start bool) *diskcheck.Status {
-	log, ok := e.log.(checkedLog)
+	log, ok := asCheckedLog(e.log)
 	switch {
 	case !ok:
 		return nil

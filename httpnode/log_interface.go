@@ -54,10 +54,11 @@ type recordReader interface {
 	Read(records []core.Record) error
 }
 
-// embeddableLog is a recordReader that can tell whether a Log has only inherited its methods. Such a Log ejects values only
-// if Config.Machine.StoreBytes is set.
-type embeddableLog interface {
-	IsWrappedBy(log any) bool
+// isWrapper reports whether log embeds a disk.Log. It may then transform the records, which the inherited methods would
+// bypass. Such a Log is not repaired, and ejects values only if Config.Machine.StoreBytes is set.
+func isWrapper(log Log) bool {
+	inner, ok := log.(interface{ IsWrappedBy(log any) bool })
+	return ok && inner.IsWrappedBy(log)
 }
 
 // coldStartLog is a recordReader that can leave values on disk when the node starts.

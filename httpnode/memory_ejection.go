@@ -28,9 +28,7 @@ func (c *Config) setEjectionDefaults() {
 	if c.MaxMemory == 0 {
 		return
 	}
-	inner, ok := c.Log.(embeddableLog)
-	isWrapper := ok && inner.IsWrappedBy(c.Log)
-	if m.StoreBytes == 0 && !isWrapper {
+	if m.StoreBytes == 0 && !isWrapper(c.Log) {
 		m.StoreBytes = int(min(newMemoryMonitor(c.MaxMemory).softLimit, math.MaxInt))
 	}
 	if m.MaxBufferedSize == 0 {

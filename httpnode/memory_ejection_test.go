@@ -39,13 +39,16 @@ func TestStoreBudget(t *testing.T) {
 	}
 }
 
-func TestWrappedLogGetsNoBudget(t *testing.T) {
+func TestWrappedLogIsNotBypassed(t *testing.T) {
 	inner := new(disk.Log)
 	for log, want := range map[Log]bool{inner: true, struct{ *disk.Log }{inner}: false} {
 		c := Config{Log: log, MaxMemory: 1 << 30}
 		c.setEjectionDefaults()
 		if (c.Machine.StoreBytes > 0) != want {
 			t.Errorf("%T gets a budget of %d bytes", log, c.Machine.StoreBytes)
+		}
+		if _, isRepaired := asCheckedLog(log); isRepaired != want {
+			t.Errorf("%T is repaired: %t, want %t", log, isRepaired, want)
 		}
 	}
 }

@@ -111,7 +111,7 @@ func (n *Node) Start() error {
 
 func (n *Node) bootMachine() error {
 	begin := time.Now()
-	if log, ok := n.config.Log.(checkedLog); ok {
+	if log, ok := asCheckedLog(n.config.Log); ok {
 		log.RepairFrom(repairSource{n.engine})
 	}
 	if log, ok := n.config.Log.(coldStartLog); ok {
