@@ -126,6 +126,9 @@ func exportDirectories(ctx context.Context, env environment, dirs []string, sink
 	if missing := plan.Report.MissingShards; len(missing) > 0 {
 		fmt.Fprintf(env.stderr, "warning: the directories have no complete replica of shard %s\n", words.List(missing))
 	}
+	for _, warning := range plan.Report.StaleKeyWarnings {
+		fmt.Fprintln(env.stderr, "warning:", printableText(warning))
+	}
 	if n := len(plan.Report.Transactions); n > 0 {
 		fmt.Fprintf(env.stderr, "warning: %s may be incomplete; kvnode recover --check names the keys\n", words.Counted(n, "transaction"))
 	}

@@ -279,7 +279,7 @@ func TestRecoverWithCopyFromBeforeReshard(t *testing.T) {
 	}
 	old := c.snapshot(t, 0)
 	c.write(t, 0, "PUT", "/key-value-store-shard/reshard", `{"shard-count":2}`)
-	// Only a retirement shows that the copy is outdated. It follows the response, and drops the other shard's keys.
+	// The copy's keys are left out only after the retirement, which follows the response and drops the other shard's keys.
 	for i := range c.Addresses {
 		c.until(t, i, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).Keys < 20 })
 	}
@@ -294,4 +294,26 @@ func TestRecoverWithCopyFromBeforeReshard(t *testing.T) {
 			t.Errorf("deleted keys are back: %q", got)
 		}
 	}
+}
+
+// A member that is down keeps the replica ids of the old layout from retiring, so each disk still holds all slots.
+func TestRecoverBeforeRetirement(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := newClusterIn(t, t.TempDir(), 5)
+	for i := range 20 {
+		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i, "?w=all"), `{"value":1}`)
+	}
+	c.Nodes[4].Kill()
+	c.untilView(t, 0, c.viewWithout(4))
+	c.write(t, 0, "PUT", "/key-value-store-shard/reshard", `{"shard-count":2}`)
+	for i := range 20 {
+		c.write(t, 0, "DELETE", fmt.Sprint(keysPath, i, "?quorum=true"), "")
+	}
+	dirs := c.stop(0, 1, 2, 3)
+	command(t, exitOK, append([]string{"recover", "--check"}, dirs...)...)
+	_, refusal := command(t, exitUsage, "recover", "--check", dirs[0])
+	wantText(t, refusal, "has no complete replica", "back after a deletion")
+	_, warnings := command(t, exitOK, "export", dirs[0])
+	wantText(t, warnings, "back after a deletion")
 }

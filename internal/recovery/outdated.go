@@ -16,7 +16,7 @@ func (p *Plan) findOutdatedCopies() {
 	for _, r := range p.replicas {
 		r.current = r.whole
 		if r.knowsAssignments() {
-			r.current = r.current.Intersect(new(r.slotsIn(r.Configuration, p.isUnretired)))
+			r.current = r.current.Intersect(new(p.slotsNotHandedOver(r)))
 			r.counted = r.current.Intersect(new(r.slotsIn(p.newest, isServing)))
 		}
 		r.current = r.current.Minus(new(p.slotsBelowWatermark(r)))
@@ -26,6 +26,33 @@ func (p *Plan) findOutdatedCopies() {
 	for _, r := range p.replicas {
 		p.leaveOutMovedSlots(r, &current)
 	}
+}
+
+// slotsNotHandedOver returns the slots of the assignments of r, except those that other owners have taken over. These
+// owners accept writes as soon as an assignment is closed, which can be long before its replica id retires.
+func (p *Plan) slotsNotHandedOver(r *replica) shard.Set {
+	var served shard.Set
+	for i := range p.newest.Assignments {
+		if a := &p.newest.Assignments[i]; isServing(a) {
+			served = served.Union(&a.Slots)
+		}
+	}
+	open := r.slotsIn(r.Configuration, func(a *view.Assignment) bool {
+		latest := p.newest.Assignment(a.Replica)
+		return latest != nil && !isClosed(latest)
+	})
+	unretired := r.slotsIn(r.Configuration, p.isUnretired)
+	return open.Union(new(unretired.Minus(&served)))
+}
+
+func isClosed(a *view.Assignment) bool { return a.Stage == view.Closed }
+
+// isOutdatedCopy reports whether r is outdated in a slot that its node still served when the disk was last written.
+func (r *replica) isOutdatedCopy() bool {
+	outdated := r.whole.Minus(&r.current)
+	closed := r.slotsIn(r.Configuration, isClosed)
+	handedOver := closed.Minus(new(r.slotsIn(r.Configuration, isServing)))
+	return !handedOver.Contains(&outdated)
 }
 
 func (p *Plan) isUnretired(a *view.Assignment) bool {

@@ -29,6 +29,9 @@ type Report struct {
 
 	// UnreadableKeys are missing or outdated, because a repair has found their values lost, and no other disk has them.
 	UnreadableKeys []keylist.Key `json:"unreadable-keys"`
+
+	// StaleKeyWarnings are those of the Warnings that concern keys which may be outdated, or back after a deletion.
+	StaleKeyWarnings []string `json:"-"`
 }
 
 // Disk describes one Database.
@@ -43,6 +46,11 @@ type Disk struct {
 
 func (r *Report) warn(format string, args ...any) {
 	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (r *Report) warnOfStaleKeys(format string, args ...any) {
+	r.warn(format, args...)
+	r.StaleKeyWarnings = append(r.StaleKeyWarnings, fmt.Sprintf(format, args...))
 }
 
 func (r *Report) describeUnreadableKeys() string {
@@ -196,7 +204,7 @@ func (p *Plan) describe(found *findings) {
 		report.warn("the cluster's restore was incomplete: %s", p.newest.DescribeIncompleteRestores())
 	}
 	if found.doubtful > 0 {
-		report.warn("%s from the disks of former members may have been deleted since, but may also be the only copy; they are recovered, for example %s",
+		report.warnOfStaleKeys("%s from the disks of former members may have been deleted since, but may also be the only copy; they are recovered, for example %s",
 			words.Counted(found.doubtful, "key"), words.List(found.examples))
 	}
 }
@@ -266,7 +274,7 @@ func (p *Plan) describeDisk(r *replica) Disk {
 		d.Note = "was still copying keys"
 	case slices.ContainsFunc(p.replicas, r.lagsBehind):
 		d.Note = "lags behind another disk"
-	case r.current != r.whole:
+	case r.isOutdatedCopy():
 		d.Note = "an outdated copy"
 	}
 	return d

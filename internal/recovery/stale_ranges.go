@@ -147,9 +147,9 @@ func (r *Report) addStaleRange(id, from, end string) {
 // warnOfStaleRanges names the first ranges.
 func (r *Report) warnOfStaleRanges() {
 	for _, keys := range r.StaleRanges[:min(len(r.StaleRanges), maxListed)] {
-		r.warn("%v may be missing, outdated, or back after a deletion", keys)
+		r.warnOfStaleKeys("%v may be missing, outdated, or back after a deletion", keys)
 	}
 	if len(r.StaleRanges) > maxListed {
-		r.warn("the same holds for %d ranges in all; kvnode recover --check --json lists them", len(r.StaleRanges))
+		r.warnOfStaleKeys("the same holds for %d ranges in all; kvnode recover --check --json lists them", len(r.StaleRanges))
 	}
 }
