@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -27,6 +28,7 @@ type pair struct {
 	last     map[core.RequestID]core.Response
 }
 
+// newPair must be called in a synctest bubble, so that a busy machine cannot cause the timeouts for a slow disk.
 func newPair(t *testing.T, dir string) *pair {
 	t.Helper()
 	p := &pair{t: t, nodes: make(map[string]*core.Machine), last: make(map[core.RequestID]core.Response)}
@@ -103,7 +105,9 @@ func asExit(err error, exit **exec.ExitError) bool {
 }
 
 // TestReplayNode checks that replaying a recording explains why a read waited.
-func TestReplayNode(t *testing.T) {
+func TestReplayNode(t *testing.T) { synctest.Test(t, testReplayNode) }
+
+func testReplayNode(t *testing.T) {
 	dir := t.TempDir()
 	p := newPair(t, dir)
 	p.held = true
@@ -187,7 +191,9 @@ func TestReplayNode(t *testing.T) {
 }
 
 // TestReplayNodeErrors checks the complete messages about a replay that differs, and about files that cannot be used.
-func TestReplayNodeErrors(t *testing.T) {
+func TestReplayNodeErrors(t *testing.T) { synctest.Test(t, testReplayNodeErrors) }
+
+func testReplayNodeErrors(t *testing.T) {
 	p := newPair(t, t.TempDir())
 	// The replay gets an input that the node did not.
 	p.file.RecordInput(&core.Input{Kind: core.InputRequest, Mono: p.now + 1, Request: core.Request{ID: 1, Op: wire.OpPut, Key: "k", Value: []byte("1")}})
@@ -211,7 +217,9 @@ func TestReplayNodeErrors(t *testing.T) {
 	}
 }
 
-func TestReplayNodeEscapesValues(t *testing.T) {
+func TestReplayNodeEscapesValues(t *testing.T) { synctest.Test(t, testReplayNodeEscapesValues) }
+
+func testReplayNodeEscapesValues(t *testing.T) {
 	p := newPair(t, t.TempDir())
 	p.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 1, Op: wire.OpPut, Key: "k", Value: []byte("\"\u009b2J\"")}})
 	if err := p.file.Close(); err != nil {
@@ -225,7 +233,9 @@ func TestReplayNodeEscapesValues(t *testing.T) {
 }
 
 // TestReplayNodeUsage checks the error messages for bad usage.
-func TestReplayNodeUsage(t *testing.T) {
+func TestReplayNodeUsage(t *testing.T) { synctest.Test(t, testReplayNodeUsage) }
+
+func testReplayNodeUsage(t *testing.T) {
 	empty, two := t.TempDir(), t.TempDir()
 	one := newPair(t, two)
 	one.step("a:1", core.Input{Kind: core.InputRequest, Request: core.Request{ID: 7, Op: wire.OpGet, Key: "cart"}})
@@ -262,7 +272,7 @@ func TestReplayNodeUsage(t *testing.T) {
 	if text, code := simulate(t, "replay-node", two, "--request", "known"); code != 0 || !strings.Contains(text, "node a:1") {
 		t.Errorf("of two nodes, the one that knows the request: exit code %d, %s", code, text)
 	}
-	later, err := recording.Create(two, 1<<20, recording.Header{Machine: core.Config{Address: "a:1"}, Time: time.Now()}, nil)
+	later, err := recording.Create(two, 1<<20, recording.Header{Machine: core.Config{Address: "a:1"}, Time: time.Unix(1_800_000_000, 0)}, nil)
 	if err != nil || later.Close() != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -19,11 +20,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/recording"
-	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
-// recordedNode is a single-node cluster that is being recorded.
+// recordedNode is a single-node cluster that is being recorded. It runs in a synctest bubble, where time stands still
+// during IO, so that a busy machine cannot cause the timeouts for a slow disk.
 type recordedNode struct {
 	t       *testing.T
 	file    *recording.File
@@ -70,6 +71,7 @@ func (n *recordedNode) step(in core.Input) {
 	n.file.RecordOutput(&n.output, n.machine.Applied())
 	n.durable = n.output.Position
 	n.records = append(n.records, n.output.Records...)
+	synctest.Wait() // for the writer, whose queue could otherwise overflow
 }
 
 // putNoise writes a value that cannot be compressed.
@@ -110,7 +112,9 @@ func read(t *testing.T, path string) []byte {
 }
 
 // A node of 0.5.0 bootstraps a cluster of its own release and never upgrades it. Its header has no MaxRelease.
-func TestReplayOfEarlierRelease(t *testing.T) {
+func TestReplayOfEarlierRelease(t *testing.T) { synctest.Test(t, testReplayOfEarlierRelease) }
+
+func testReplayOfEarlierRelease(t *testing.T) {
 	h := header(false)
 	h.Machine.MaxRelease = release.V050
 	n := newRecordedNode(t, t.TempDir(), 1<<20, h)
@@ -137,7 +141,9 @@ func TestReplayOfEarlierRelease(t *testing.T) {
 
 // TestReplay records and replays a machine, and then a second one that starts from the first one's stored
 // records.
-func TestReplay(t *testing.T) {
+func TestReplay(t *testing.T) { synctest.Test(t, testReplay) }
+
+func testReplay(t *testing.T) {
 	for _, hidden := range []bool{false, true} {
 		dir := t.TempDir()
 		n := newRecordedNode(t, dir, 1<<20, header(hidden))
@@ -181,7 +187,9 @@ func TestReplay(t *testing.T) {
 
 // TestHiddenRecords checks the redaction of initial records: a stored set, and the idempotency record of a write that
 // saw the set.
-func TestHiddenRecords(t *testing.T) {
+func TestHiddenRecords(t *testing.T) { synctest.Test(t, testHiddenRecords) }
+
+func testHiddenRecords(t *testing.T) {
 	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
 	for i, change := range []wire.Change{{Key: "k", Action: wire.Amend, Insert: [][]byte{[]byte(`"secret"`)}}, {Key: "k", Action: wire.Add}} {
 		write := wire.AppendWrite(nil, &wire.Write{ID: strings.Repeat("i", i+1), Changes: []wire.Change{change}})
@@ -202,7 +210,9 @@ func TestHiddenRecords(t *testing.T) {
 }
 
 // TestAnotherMachine checks that replaying into a differently configured machine returns ErrDiverged.
-func TestAnotherMachine(t *testing.T) {
+func TestAnotherMachine(t *testing.T) { synctest.Test(t, testAnotherMachine) }
+
+func testAnotherMachine(t *testing.T) {
 	n := newRecordedNode(t, t.TempDir(), 1<<20, header(false))
 	other := header(false)
 	other.Machine.Entropy[0]++ // only in the recorded header
@@ -228,7 +238,9 @@ func TestAnotherMachine(t *testing.T) {
 }
 
 // TestTruncation truncates a recording at many offsets, as killing the process does, and also corrupts it.
-func TestTruncation(t *testing.T) {
+func TestTruncation(t *testing.T) { synctest.Test(t, testTruncation) }
+
+func testTruncation(t *testing.T) {
 	n := newRecordedNode(t, t.TempDir(), 4<<20, header(false))
 	for id := range core.RequestID(300) {
 		n.putNoise(id + 1)
@@ -270,7 +282,9 @@ func TestTruncation(t *testing.T) {
 }
 
 // TestRoom exceeds the size limit in several consecutive recordings.
-func TestRoom(t *testing.T) {
+func TestRoom(t *testing.T) { synctest.Test(t, testRoom) }
+
+func testRoom(t *testing.T) {
 	dir := t.TempDir()
 	const maxBytes = 64 << 10
 	for boot := range 4 {
@@ -294,23 +308,29 @@ func TestRoom(t *testing.T) {
 }
 
 // TestGone deletes the directory while a machine is recorded.
-func TestGone(t *testing.T) {
+func TestGone(t *testing.T) { synctest.Test(t, testGone) }
+
+func testGone(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "recordings")
 	n := newRecordedNode(t, dir, 1<<20, header(false))
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
-	poll.Until(t, "the writer to notice", func() bool {
+	for range 10 { // enough for a block
 		n.step(core.Input{Kind: core.InputWake})
-		return n.file.Err() != nil
-	})
+	}
+	if n.file.Err() == nil {
+		t.Error("the writer has not noticed the deletion")
+	}
 	if err := n.file.Close(); !errors.Is(err, recording.ErrFileRemoved) {
 		t.Error(err)
 	}
 }
 
 // TestWholeInput checks that every field of an input survives a round trip.
-func TestWholeInput(t *testing.T) {
+func TestWholeInput(t *testing.T) { synctest.Test(t, testWholeInput) }
+
+func testWholeInput(t *testing.T) {
 	request := core.Request{}
 	for i := range reflect.TypeFor[core.Request]().NumField() {
 		switch field := reflect.ValueOf(&request).Elem().Field(i); field.Kind() {
