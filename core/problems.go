@@ -289,7 +289,8 @@ func (t *problemTracker) findUnreadableKeys() {
 		return
 	}
 	t.add(problemSubject{what: "the values of ", member: t.config.Address}, ProblemUnreadableKeys, 0, func() string {
-		return fmt.Sprintf("%s cannot read %s from its disk or from another replica; its log names each key",
+		return fmt.Sprintf("%s cannot read %s from its disk or from another replica; start the replicas that are down, "+
+			"or else overwrite or delete the keys, which its log names",
 			t.config.Address, formatCount(count, "value"))
 	})
 }

@@ -59,12 +59,12 @@ func TestLastBackup(t *testing.T) {
 	if output := wantStatus(t, address, exitOK); strings.Contains(output, "last backup") {
 		t.Fatalf("no backup was verified, but the status is:\n%s", output)
 	}
-	pipeInto(t, piped, exitOK, "valid", check...)
+	pipeInto(t, piped, exitOK, "its cluster has recorded it", check...)
 	c.wantLastBackup(t, writeInput(t, piped))
 
 	newer := filepath.Join(t.TempDir(), "newer")
 	command(t, exitOK, "backup", "--cluster", address, newer)
-	pipeInto(t, piped, exitOK, "valid", check...)
+	pipeInto(t, piped, exitOK, "its cluster has recorded it", check...)
 	c.wantLastBackup(t, newer)
 
 	c.restoreInto(t, 0) // it loses its disk

@@ -164,8 +164,8 @@ func TestUndoDeletion(t *testing.T) {
 	}
 	wantLines(t, importWith("--dry-run"),
 		`create "a/counter"`, `create "a/set"`, `create "a/ttl"`, `delete "other"`, `overwrite "a/changed"`,
-		input+": 3 to create, 1 to overwrite, 1 to delete, 1 unchanged; nothing was written")
-	wantText(t, importWith("--dry-run", "--skip-existing"), "3 to create, 0 to overwrite, 0 to delete, 3 unchanged")
+		input+": 3 to create, 1 to overwrite, 1 to delete, 1 to leave alone; nothing was written")
+	wantText(t, importWith("--dry-run", "--skip-existing"), "3 to create, 0 to overwrite, 0 to delete, 3 to leave alone")
 	began := time.Now()
 	wantText(t, importWith("--skip-existing"), "3 lines imported", "3 lines left out")
 	took := time.Since(began)

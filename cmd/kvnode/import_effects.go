@@ -82,7 +82,7 @@ func (m importMode) preview(ctx context.Context, store *client.Store, e *httpnod
 // printSummary prints the number of lines with each effect, for the named input.
 func (m importMode) printSummary(w io.Writer, name string, lines map[importEffect]uint64) {
 	if m.dryRun {
-		fmt.Fprintf(w, "%s: %d to create, %d to overwrite, %d to delete, %d unchanged; nothing was written\n",
+		fmt.Fprintf(w, "%s: %d to create, %d to overwrite, %d to delete, %d to leave alone; nothing was written\n",
 			name, lines[effectCreate], lines[effectOverwrite], lines[effectDelete], lines[effectNone])
 		return
 	}

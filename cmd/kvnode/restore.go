@@ -23,6 +23,7 @@ type restoreReport struct {
 	Backup    string              `json:"backup-id"`           // of all files together
 	Entries   uint64              `json:"entries"`
 	Files     []*backupFileReport `json:"files"`
+	Recorded  bool                `json:"recorded,omitempty"` // in its cluster, with --report-to
 }
 
 func newRestoreCommand(env environment) *cobra.Command {
@@ -109,6 +110,9 @@ func (r *restoreReport) print(to io.Writer) error {
 		}
 	}
 	end := "all backups are valid; nothing was written"
+	if r.Recorded {
+		end = "the backup is valid, and its cluster has recorded it"
+	}
 	if r.Directory != "" {
 		end = r.Directory + " is ready; a node started there imports these keys into the cluster that it bootstraps or joins"
 	}
@@ -151,6 +155,7 @@ func checkAndReport(ctx context.Context, env environment, settings settingSource
 	if err := reportBackup(ctx, web, []string{node}, report.Files[0].Header); err != nil {
 		return nil, fmt.Errorf("the backup is valid, but cannot be recorded: %w", err)
 	}
+	report.Recorded = true
 	return report, nil
 }
 
