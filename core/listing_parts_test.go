@@ -103,6 +103,39 @@ func TestExpiredKeyIsWrittenBetweenParts(t *testing.T) {
 	}
 }
 
+// A watcher that has begun to scan a few writes must not go on to scan the many that follow.
+func TestOtherKeysAreWrittenBetweenParts(t *testing.T) {
+	const own = 8
+	c := newCluster(t, 1, 1, func(c *core.Config) { c.Limits.Changes = 4 })
+	c.advance(time.Second)
+	l := wire.Listing{Epoch: 1, Prefix: "own/", Since: &wire.ChangesSince{}}
+	_, r := c.readParts("n1", l)
+	l.Since = &wire.ChangesSince{Epoch: 1, Vector: causal.ReadVector(new(codec.NewReader(r.Have)), nil), Expired: r.Clock}
+	for i := range own {
+		c.put("n1", fmt.Sprint("own/", i), "1", "")
+	}
+	reported := map[string]bool{}
+	parts := 0
+	for last := false; !last; parts++ {
+		if parts == 1 {
+			c.putMany(1000, 0)
+		}
+		id := c.do("n1", core.Request{Op: wire.OpList, Shard: 1, Value: wire.AppendListing(nil, &l)})
+		part, err := wire.ReadPart(c.replies[id].Value)
+		if err != nil {
+			t.Fatalf("part %d: %v, %v", parts, c.replies[id].Status, err)
+		}
+		for e, ok := part.Next(); ok; e, ok = part.Next() {
+			reported[string(e.Key)] = true
+		}
+		l.After = part.Up
+		last = part.Last
+	}
+	if len(reported) != own || parts < 2 || parts > 4 {
+		t.Errorf("the watcher gets %d keys in %d parts, want %d in 2 to 4", len(reported), parts, own)
+	}
+}
+
 // Each part costs a round trip.
 func TestPartsForAnotherRegionAreLarge(t *testing.T) {
 	c := newCluster(t, 2, 1, func(c *core.Config) { c.ChunkBytes, c.Limits = 200, core.Limits{Changes: 8, Listed: 8} })

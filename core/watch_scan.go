@@ -40,6 +40,8 @@ const (
 	// arrivalsPreference is how many times more versions a scan of arrivals may examine than a scan of keys, and still be
 	// preferred. A requester can fetch its parts in parallel.
 	arrivalsPreference = 4
+	// arrivalsTolerance replaces it once a scan of arrivals has begun. It is larger because a switch repeats work.
+	arrivalsTolerance = 2 * arrivalsPreference
 )
 
 // encode returns the cursor as a wire.ListingPart.Up. Only in the phase scanArrivals does it have the length at which a
@@ -69,8 +71,13 @@ func decodeScanCursor(text string, boot uint64) (s scanCursor, valid bool) {
 // scanChanges adds the part of the changes that starts at the cursor s, and returns the cursor of the next part.
 func (l *keyLister) scanChanges(a *watchResponseBuilder, s scanCursor, scale int) scanCursor {
 	limit := min(scale, l.config.Limits.PartScale) * l.config.Limits.Changes
-	if s.phase == scanUnplanned {
-		s.phase = l.planScan(a.q)
+	switch {
+	case s.phase == scanUnplanned:
+		s.phase = l.planScan(a.q, arrivalsPreference)
+	case s.phase == scanArrivals && l.planScan(a.q, arrivalsTolerance) == scanKeys:
+		// Other keys have been written since the first part, or the store's index of arrivals has become coarser. A scan
+		// of keys is complete by itself, for all slots.
+		s = scanCursor{phase: scanKeys}
 	}
 	if s.phase == scanKeys {
 		s = l.addSelectedKeys(a, s, limit)
@@ -94,8 +101,9 @@ func (l *keyLister) scanChanges(a *watchResponseBuilder, s scanCursor, scale int
 	return s
 }
 
-// planScan returns the phase with which the scan for q begins.
-func (l *keyLister) planScan(q *wire.Listing) scanPhase {
+// planScan returns the phase with which the scan for q begins. It prefers arrivals up to preference times the
+// number of selected keys.
+func (l *keyLister) planScan(q *wire.Listing, preference int) scanPhase {
 	filter := q.Selection()
 	if q.Records || filter.Includes(wire.Selector{}) {
 		return scanExpiries
@@ -116,7 +124,7 @@ func (l *keyLister) planScan(q *wire.Listing) scanPhase {
 			return scanExpiries
 		}
 		own += l.store.CountPrefix(s.Prefix)
-		if arrivalsPreference*own >= unseen {
+		if preference*own >= unseen {
 			return scanExpiries
 		}
 	}

@@ -28,7 +28,7 @@ func TestPlanScanWhileKeysAreUnsorted(t *testing.T) {
 	check := func(unseen uint64, want scanPhase) {
 		t.Helper()
 		since := &wire.ChangesSince{Epoch: 1, Vector: causal.Vector{{Replica: 1, Seq: keys - unseen}}}
-		if got := l.planScan(&wire.Listing{Prefix: "own/", Since: since}); got != want {
+		if got := l.planScan(&wire.Listing{Prefix: "own/", Since: since}, arrivalsPreference); got != want {
 			t.Errorf("with %d unseen writes, the scan begins with phase %d, want %d", unseen, got, want)
 		}
 	}
