@@ -50,7 +50,8 @@ var fixedNumbers = []struct {
 	{"a cost that is counted against a limit in Config", []string{"store/transfer_staging.go entryBytes", "store/transfer_source.go scanCost", "store/ttl.go Expire 8", "store/record_bytes.go recordOverhead", "backup_import_flow.go importOverhead", "resume_queue.go resumeOverhead"}},
 	{"a size, as a multiple of one in Config", []string{"backup_import_flow.go importSamplesPerChunk", "backup_import_flow.go leastImportChunks"}},
 	{"flow control, which changes only how many parts of a page are requested at once", []string{"page/flow.go *"}},
-	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "internal/loader/disk.go recordCost", "watch_scan.go arrivalsPreference"}},
+	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "internal/loader/disk.go recordCost",
+		"watch_scan.go arrivalsPreference", "watch_scan.go arrivalsTolerance"}},
 	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "internal/apply/admit.go maxExemptValue", "internal/apply/records.go plainWindow"}},
 	{"small enough that simulated runs reach it", []string{
 		"late_write_rejection.go maxStampedForwards", "peer_notices.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
