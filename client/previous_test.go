@@ -24,6 +24,9 @@ func TestResultsOfEachPart(t *testing.T) {
 		t.Fatalf("the previous values are %d and %d, want 1 and 2: %v", a, b, err)
 	}
 	wantErr(t, store.Put(ctx, "b", 4, client.IfRevision(revision)), nil)
+	// The conditions of two parts for one key both apply.
+	_, outdated := store.Write(ctx, client.Check("b", client.IfRevision(revision)), client.Put("b", 5, client.IfValue(4)))
+	wantErr(t, outdated, client.NotMet)
 }
 
 func TestPreviousValueIsNotLost(t *testing.T) {

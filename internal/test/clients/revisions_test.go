@@ -39,10 +39,9 @@ func testRevisions(t *testing.T, d *driver) {
 	c.do("write revision", object{"key": "k", "value": 2, "ifRevision": old}).returns("not met at " + current)
 	c.do("sum", "total", list{"k"}, list{object{"key": "k", "ifRevision": old}}).fails("invalid") // it would retry forever
 	c.do("write", list{object{"key": "other", "value": 1}, object{"key": "k", "ifRevision": current}}).succeeds()
-	c.do("put", "k", 2, object{"ifRevision": old, "ifValue": 1}).fails("not-met")
-	c.do("put", "k", 2, object{"ifRevision": current, "ifValue": 3}).fails("not-met")
-	c.do("write", list{object{"key": "k", "ifRevision": old}, object{"key": "k", "value": 2, "ifValue": 1}}).fails("not-met")
-	c.do("put", "k", 2, object{"ifRevision": current, "ifValue": 1}).succeeds()
+	c.do("write", list{object{"key": "k", "value": 2, "ifRevision": old, "ifValue": 1}}).fails("not-met")
+	c.do("write", list{object{"key": "k", "value": 2, "ifRevision": current, "ifValue": 3}}).fails("not-met")
+	c.do("write", list{object{"key": "k", "value": 2, "ifRevision": current, "ifValue": 1}}).succeeds()
 	c.do("get", "k").returns(2)
 }
 

@@ -96,7 +96,8 @@ func (p *strictProxy) forward(r *http.Request) *http.Request {
 	_ = json.Unmarshal(body, &fields) // most requests have no body
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if strings.HasPrefix(r.URL.Path, "/key-value-store") {
+	mergesTokens := strings.HasSuffix(r.URL.Path, ".sequitur-merge") // such requests follow a call, and may stop at any batch
+	if strings.HasPrefix(r.URL.Path, "/key-value-store") && !mergesTokens {
 		p.sent = cmp.Or(fields.Tokens, strings.Join(r.Header[tokenHeader], ","))
 	}
 	p.turn++
