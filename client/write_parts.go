@@ -68,7 +68,7 @@ type keyChange struct {
 
 	key       string
 	condition [2]string // name and value of a conditional header; empty if unconditional
-	revision  Revision  // the revision that the key must have; empty if any
+	revision  Revision  // the revision that the key must have; empty if none
 	lease     *Lease    // the lease that the key must hold; nil if none
 	err       *Error    // set if the change is invalid
 

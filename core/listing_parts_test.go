@@ -103,7 +103,7 @@ func TestExpiredKeyIsWrittenBetweenParts(t *testing.T) {
 	}
 }
 
-// A watcher that has begun to scan a few writes must not go on to scan the many that follow.
+// A scan that starts with a few writes must switch to the watched keys when many other writes arrive.
 func TestOtherKeysAreWrittenBetweenParts(t *testing.T) {
 	const own = 8
 	c := newCluster(t, 1, 1, func(c *core.Config) { c.Limits.Changes = 4 })

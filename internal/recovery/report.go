@@ -30,7 +30,7 @@ type Report struct {
 	// UnreadableKeys are missing or outdated, because a repair has found their values lost, and no other disk has them.
 	UnreadableKeys []keylist.Key `json:"unreadable-keys"`
 
-	// StaleKeyWarnings are those of the Warnings that concern keys which may be outdated, or back after a deletion.
+	// StaleKeyWarnings is the subset of Warnings about outdated or revived keys.
 	StaleKeyWarnings []string `json:"-"`
 }
 
