@@ -181,7 +181,12 @@ func (l *loss) keepsShards(c *view.Configuration) bool {
 		groups = append(groups, targets...)
 	}
 	for _, group := range append(groups, owners...) {
-		spared := len(slices.DeleteFunc(slices.Clone(group), func(life view.IncarnationID) bool { return !l.spares(life) }))
+		spared := 0
+		for _, life := range group {
+			if l.spares(life) {
+				spared++
+			}
+		}
 		if spared == 0 || 2*spared < len(group) {
 			return false
 		}

@@ -114,7 +114,11 @@ var Modifiers = []Modifier{
 		s.Restores, s.RestoresSnapshot, s.RestoresParts = ratio(1, 1), true, true
 		s.ExtraFaults = append(s.ExtraFaults, partRemedyFaults)
 	}},
-	{AutoReplace, "the cluster replaces members that stay down; a spare joins late, and nodes die, or fail for long and return", enableAutoReplace},
+	{
+		AutoReplace,
+		"the cluster replaces members that stay down; a spare joins late, and nodes die, or fail for long and return",
+		enableAutoReplace,
+	},
 	{LowDisks, "disks run low on space, so that nodes accept deletions but no values; memory faults have this effect instead", func(s *Cluster) {
 		s.LowDisks, s.ExtraFaults = true, append(s.ExtraFaults, lowDiskFaults)
 	}},
@@ -124,12 +128,28 @@ var Modifiers = []Modifier{
 	}},
 	{Storm, "a few patterns of faults repeat in quick succession, often aimed at one class of messages", enableStorm},
 	{OwnClocks, "each process has a monotonic clock with its own origin and a rate error of up to 1/1000", enableOwnClocks},
-	{RareBranches, "nodes act before a timer or a limit requires it: they campaign, step down, recover transactions, abort transfers and more", enableRareBranches},
+	{
+		RareBranches,
+		"nodes act before a timer or a limit requires it: they campaign, step down, recover transactions, abort transfers and more",
+		enableRareBranches,
+	},
 	{ColdValues, "nodes have room for few values or none, and load the others from their disks", enableColdValues},
 	{ReadFaults, "like cold-values, but loads also stall, hang, fail or return wrong values, and records are damaged", enableReadFaults},
-	{Safety.String(), "the tier of the run: losses that the guarantees do not cover are skipped, and all checks apply", func(s *Cluster) { s.Tier = Safety }},
-	{Disaster.String(), "the tier of the run, which admits every fault and adds the loss of many disks; the operator may have to recover the cluster", enableDisaster},
-	{Service.String(), "the tier of the run: a minority stays broken, and the other nodes must serve; only for the mixed scenarios", func(s *Cluster) { s.Tier = Service }},
+	{
+		Safety.String(),
+		"the tier of the run: losses that the guarantees do not cover are skipped, and all checks apply",
+		func(s *Cluster) { s.Tier = Safety },
+	},
+	{
+		Disaster.String(),
+		"the tier of the run, which admits every fault and adds the loss of many disks; the operator may have to recover the cluster",
+		enableDisaster,
+	},
+	{
+		Service.String(),
+		"the tier of the run: a minority stays broken, and the other nodes must serve; only for the mixed scenarios",
+		func(s *Cluster) { s.Tier = Service },
+	},
 }
 
 // SwarmShare returns the share of the swarm's seeds of a tier that get a modifier, regardless of their workload and

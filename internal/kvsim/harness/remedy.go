@@ -11,7 +11,8 @@ import (
 // abandon ends the run, since the operator gives the cluster up.
 func (r *Run) abandon(why string) {
 	if r.Impact.Abandoned == "" {
-		r.Impact.Abandoned = why + ", so the operator stopped the cluster at " + FormatSeconds(r.World.Now()) + " to recover it from the remaining disks"
+		r.Impact.Abandoned = why + ", so the operator stopped the cluster at " + FormatSeconds(r.World.Now()) +
+			" to recover it from the remaining disks"
 		r.Exempt(beyondRepair, 0)
 	}
 	r.World.Stop()

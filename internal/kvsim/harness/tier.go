@@ -82,11 +82,13 @@ func (r *Run) admitFault(f netsim.Fault) bool {
 	}
 	needs := Service
 	outcome := survivable
-	if f.Kind == netsim.Unmount || r.Tier() == Service && !r.Service.admits(&f, r.Cluster, r.hasCoreBootstrapped()) {
+	unmounts := f.Kind == netsim.Unmount
+	if unmounts || r.Tier() == Service && !r.Service.admits(&f, r.Cluster, r.hasCoreBootstrapped()) {
 		needs = Safety
 	}
 	destroys := destroysDisks(f.Kind)
-	if f.Kind == netsim.Unmount && !r.admitUnmount(f.Nodes) || destroys && f.Nodes&r.Impact.volumes.nodes != 0 {
+	destroysVolume := destroys && f.Nodes&r.Impact.volumes.nodes != 0
+	if destroysVolume || unmounts && !r.admitUnmount(f.Nodes) {
 		r.recordSkippedFault(f, "a missing volume must be intact and return, and its temporary disk must be dispensable")
 		return false
 	}
@@ -107,7 +109,7 @@ func (r *Run) admitFault(f netsim.Fault) bool {
 	if destroys {
 		r.recordDoomed(f.Nodes, outcome)
 	}
-	if f.Kind == netsim.Unmount {
+	if unmounts {
 		r.recordUnmount(f.Nodes)
 	}
 	return true

@@ -176,8 +176,9 @@ func (s *Scenario) applyModifiers(names []string) error {
 
 // checkModifier returns an error if the named modifier cannot be applied to s.
 func (s *Scenario) checkModifier(name string) error {
+	needPeers := []string{"quorums", "turns", harness.LyingDisk, "losses", harness.AutoReplace, harness.Rollback}
 	switch {
-	case s.Servers == 1 && slices.Contains([]string{"quorums", "turns", harness.LyingDisk, "losses", harness.AutoReplace, harness.Rollback}, name):
+	case s.Servers == 1 && slices.Contains(needPeers, name):
 		return fmt.Errorf("kvsim: scenario %s has one node, but modifier %s needs at least two", s.Name, name)
 	case name == "stalls" && s.ChaosEnd < 20*second:
 		return fmt.Errorf("kvsim: the fault phase of scenario %s is too short for modifier %s, which needs 20 s", s.Name, name)

@@ -74,12 +74,14 @@ func (r *run) checkLiveness() *oracle.Violation {
 		case call.Status == oracle.OK && !isDegraded, call.Status == oracle.Failed, call.Status == oracle.Reused:
 		case r.isProbe(operation):
 			return &oracle.Violation{Rule: liveness.Name, Call: last, Explanation: fmt.Sprintf(
-				"%s did not succeed at %s, although that node and a majority of each shard had been undisturbed for %v", call.Name, r.Names[first.Node], recoveryTime)}
+				"%s did not succeed at %s, although that node and a majority of each shard had been undisturbed for %v",
+				call.Name, r.Names[first.Node], recoveryTime)}
 		case !isFinal, r.HasHitLowLimit(first.At):
 		case r.log.Attempts[last].Request.Quorum && r.HasOldNode(): // the previous release has no strong reads
 		default:
 			return &oracle.Violation{Rule: liveness.Name, Call: last, Explanation: fmt.Sprintf(
-				"%s did not succeed at %s after the faults had ended (disks or nodes lost: %d)", call.Name, r.Names[first.Node], len(r.Losses))}
+				"%s did not succeed at %s after the faults had ended (disks or nodes lost: %d)",
+				call.Name, r.Names[first.Node], len(r.Losses))}
 		}
 	}
 	return nil
@@ -135,5 +137,6 @@ func (r *run) checkFallbacks() *oracle.Violation {
 		return nil
 	}
 	return &oracle.Violation{Rule: usesQuorum.Name, Call: at, Explanation: fmt.Sprintf(
-		"%s found no node with a quorum, although a majority of each shard had been undisturbed for %v", r.log.Calls[at].Name, recoveryTime)}
+		"%s found no node with a quorum, although a majority of each shard had been undisturbed for %v",
+		r.log.Calls[at].Name, recoveryTime)}
 }

@@ -98,7 +98,8 @@ func (r *run) checkServiceWithoutVolumes() *oracle.Violation {
 		isUnserved := a.Response != nil && (a.Response.Status == wire.StatusShardDown || a.Response.Status == wire.StatusForming)
 		if isPlain && isUnserved && r.lacksOnlyVolumes(a.At-standInTime, netsim.Time(call.Returned)) {
 			return &oracle.Violation{Rule: servesWithoutVolumes.Name, Call: i, Explanation: fmt.Sprintf(
-				"%s was rejected at %s, although it depends on nothing, and all nodes had been running for %v", call.Name, r.Names[a.Node], standInTime)}
+				"%s was rejected at %s, although it depends on nothing, and all nodes had been running for %v",
+				call.Name, r.Names[a.Node], standInTime)}
 		}
 	}
 	return nil

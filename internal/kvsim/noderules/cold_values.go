@@ -43,7 +43,8 @@ func checkColdVersion(s *harness.Server, v *store.Version) error {
 	}
 	stored := s.DurableVersion(v.Key)
 	if stored == nil || stored.Dot != v.Dot || store.ColdValueOf(stored.Value) != v.Cold {
-		return fmt.Errorf("%s has ejected the value of the write %s of %q, but has no durable record of it", s.Run.Names[s.Index], v.Dot, v.Key)
+		return fmt.Errorf("%s has ejected the value of the write %s of %q, but has no durable record of it",
+			s.Run.Names[s.Index], v.Dot, v.Key)
 	}
 	return nil
 }

@@ -120,7 +120,8 @@ func (g *generator) reserveKeys() {
 	for client := range Clients {
 		for i := range g.plan[client] {
 			o := &g.plan[client][i]
-			if r := o.Request.(Request); r.Kind == Write && slices.ContainsFunc(r.allKeys(), func(key string) bool { return slices.Contains(g.keys, key) }) {
+			r := o.Request.(Request)
+			if r.Kind == Write && slices.ContainsFunc(r.allKeys(), func(key string) bool { return slices.Contains(g.keys, key) }) {
 				o.Request = Request{Kind: Read, Keys: r.allKeys()[:1]}
 			}
 		}

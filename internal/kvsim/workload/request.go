@@ -237,7 +237,8 @@ func Parse(words, flags []string) (r Request, err error) {
 		case flag == "garbled":
 			r.Garbled = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, shared, after=KEY, end=KEY, limit=N, prefix=TEXT, delimiter=TEXT, reversed, fresh, aside, once, garbled)", flag)
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, "+
+				"shared, after=KEY, end=KEY, limit=N, prefix=TEXT, delimiter=TEXT, reversed, fresh, aside, once, garbled)", flag)
 		}
 	}
 	return r, r.validate()
@@ -269,7 +270,8 @@ func parseChanges(words []string) (changes []oracle.Change, err error) {
 			case c.Value == "" && name != "ttl" && name != "max":
 				c.Value = word
 			default:
-				return nil, fmt.Errorf("unexpected %q in change %q (known: ttl=1 to ttl=%d, refresh, keep-ttl, previous, max=N, %s)", word, text, maxTTL, strings.Join(conditionWords[1:], ", "))
+				return nil, fmt.Errorf("unexpected %q in change %q (known: ttl=1 to ttl=%d, refresh, keep-ttl, previous, max=N, %s)",
+					word, text, maxTTL, strings.Join(conditionWords[1:], ", "))
 			}
 		}
 		changes = append(changes, c)

@@ -51,7 +51,8 @@ func deadlineCases() []Case {
 		{Method: "POST", Path: path, Body: release, Status: 400, Want: ErrorBody("*", "POST")},
 		{Method: "POST", Path: path, Body: release, Header: deadline, Status: 200, Want: `{"message":"Released successfully"}`},
 	}
-	for _, mistake := range [][2]string{{"-1000", ""}, {":5", ":1024"}, {`"7"`, "7"}, {"streams", "keys"}, {"slot", "x"}, {"checksum", "x"}} {
+	mistakes := [][2]string{{"-1000", ""}, {":5", ":1024"}, {`"7"`, "7"}, {"streams", "keys"}, {"slot", "x"}, {"checksum", "x"}}
+	for _, mistake := range mistakes {
 		body := strings.Replace(release, mistake[0], mistake[1], 1)
 		cases = append(cases, Case{Method: "POST", Path: path, Body: body, Header: deadline, Status: 400, Want: ErrorBody("*", "POST")})
 	}

@@ -24,8 +24,11 @@ var checkerPolicies = []packagePolicy{
 		// Linearizability checking uses porcupine. It is a separate package so that package checker depends only on the
 		// standard library.
 		packages: "./checker/linear",
-		allow:    []string{"./checker", "./checker/internal/timetext", "./checker/internal/unversioned", "./internal/base/bounded", porcupine},
-		never:    portable,
+		allow: []string{
+			"./checker", "./checker/internal/timetext", "./checker/internal/unversioned", "./internal/base/bounded",
+			porcupine,
+		},
+		never: portable,
 	},
 	{packages: "./checker/corpus", testAllow: []string{"./checker", "./checker/format", "./checker/linear"}},
 	{

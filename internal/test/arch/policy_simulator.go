@@ -22,7 +22,10 @@ var simulatorPolicies = []packagePolicy{
 	{
 		// This package connects the simulation to real database servers, so it may import their drivers.
 		packages: "./netsim/program/outside",
-		allow:    []string{"./netsim", "./netsim/program", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgproto3", "github.com/jackc/pgx/v5/pgtype", "github.com/go-sql-driver/mysql"},
+		allow: []string{
+			"./netsim", "./netsim/program", "github.com/jackc/pgx/v5/pgconn", "github.com/jackc/pgx/v5/pgproto3",
+			"github.com/jackc/pgx/v5/pgtype", "github.com/go-sql-driver/mysql",
+		},
 	},
 	{packages: "./netsim/program/web", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./internal/base/mark"}},
 	{packages: "./netsim/program/programtest", allow: []string{"./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/base/secret"}},
@@ -54,8 +57,10 @@ var simulatorPolicies = []packagePolicy{
 	},
 	{
 		packages: "./netsim/lab/command",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/explore", "./netsim/picture", "./internal/base/words"}, terminal...),
-		never:    portable,
+		allow: append([]string{
+			"./netsim", "./netsim/lab", "./netsim/explore", "./netsim/picture", "./internal/base/words",
+		}, terminal...),
+		never: portable,
 	},
 	{
 		// This package need not be deterministic, because it runs in a browser tab and communicates with the web page.
@@ -66,10 +71,17 @@ var simulatorPolicies = []packagePolicy{
 	{
 		// This package need not be deterministic, because it runs simulations in parallel. Each single simulation is
 		// deterministic.
-		packages:  "./netsim/lab",
-		allow:     []string{"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded", "./internal/base/words", "./internal/impact", "./internal/linearize", "./internal/storm", porcupine, xxhash},
-		testAllow: []string{protobuf, "google.golang.org/protobuf/types/known/structpb", "google.golang.org/protobuf/types/known/wrapperspb"},
-		never:     portable,
+		packages: "./netsim/lab",
+		allow: []string{
+			"./netsim", "./netsim/explore", "./netsim/picture", "./checker", "./internal/base/bounded",
+			"./internal/base/words", "./internal/impact", "./internal/linearize", "./internal/storm", porcupine,
+			xxhash,
+		},
+		testAllow: []string{
+			protobuf, "google.golang.org/protobuf/types/known/structpb",
+			"google.golang.org/protobuf/types/known/wrapperspb",
+		},
+		never: portable,
 	},
 	{
 		packages: "./netsim/example/...", pure: true, std: []string{"flag", "testing"},
@@ -125,8 +137,11 @@ var simulatorPolicies = []packagePolicy{
 	{packages: "./internal/kvsim/protocol", allow: simulatedCluster, never: portable},
 	{packages: "./internal/kvsim/shell", allow: simulatedCluster, never: portable},
 	{
-		packages:  "./internal/kvsim/...",
-		allow:     []string{"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/impact", "./internal/storm", "./internal/kvsim/...", "./internal/base/bytesvalue", "./internal/base/words"},
+		packages: "./internal/kvsim/...",
+		allow: []string{
+			"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/impact",
+			"./internal/storm", "./internal/kvsim/...", "./internal/base/bytesvalue", "./internal/base/words",
+		},
 		testAllow: []string{"./netsim/netsimtest/..."},
 		never:     portable,
 	},
@@ -140,14 +155,21 @@ var simulatorPolicies = []packagePolicy{
 	},
 	{
 		packages: "./internal/stack/guest",
-		allow:    []string{"./core", "./core/view", "./core/wire", "./internal/kvsim/protocol", "./internal/stack/remote", "./netsim/program/sim", pebble},
+		allow: []string{
+			"./core", "./core/view", "./core/wire", "./internal/kvsim/protocol", "./internal/stack/remote",
+			"./netsim/program/sim", pebble,
+		},
 	},
 	{packages: "./internal/stack/...", allow: []string{"./client", "./httpnode/backup", "./internal/kvsim/oracle", "./internal/stack/remote"}},
 	{packages: "./cmd/simulate/planted", allow: []string{"./internal/tools/planted"}, testAllow: []string{"./internal/kvsim/invariants"}, never: portable},
 	{
 		packages: "./cmd/simulate/...",
-		allow:    append([]string{"./checker", "./internal/judgecmd", "./internal/kvsim/...", "./internal/recording", "./internal/version", "./internal/base/words", "./core/...", "./netsim", "./netsim/lab", "./netsim/lab/command", "./cmd/simulate/..."}, terminal...),
-		never:    portable,
+		allow: append([]string{
+			"./checker", "./internal/judgecmd", "./internal/kvsim/...", "./internal/recording", "./internal/version",
+			"./internal/base/words", "./core/...", "./netsim", "./netsim/lab", "./netsim/lab/command",
+			"./cmd/simulate/...",
+		}, terminal...),
+		never: portable,
 
 		testAllow: []string{"./internal/tools/planted"},
 	},

@@ -18,7 +18,10 @@ var storePolicies = []packagePolicy{
 	{
 		// The shard log knows nothing of requests. Its tests use the simulator's public API.
 		packages: "./core/internal/shardlog", pure: true,
-		allow:     []string{"./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/store", "./core/view", "./core/wire"},
+		allow: []string{
+			"./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/store",
+			"./core/view", "./core/wire",
+		},
 		testAllow: []string{"./netsim/..."},
 		never:     portable,
 	},
@@ -72,7 +75,14 @@ var storePolicies = []packagePolicy{
 	{packages: "./httpnode/internal/peers", allow: []string{"./core/...", "./httpnode/internal/budget", "./internal/auth", "./internal/base/errno", "./httpnode/internal/socket"}},
 	{
 		packages: "./httpnode",
-		allow:    []string{"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth", "./internal/base/outbox", "./internal/base/bytesvalue", "./internal/base/cookie", "./internal/base/diskcheck", "./internal/base/timestamp", "./httpnode/internal/peers", "./internal/planapi", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch", "./httpnode/internal/socket", "./httpnode/internal/watch", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/words", router, metrics},
+		allow: []string{
+			"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth",
+			"./internal/base/outbox", "./internal/base/bytesvalue", "./internal/base/cookie",
+			"./internal/base/diskcheck", "./internal/base/timestamp", "./httpnode/internal/peers",
+			"./internal/planapi", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch",
+			"./httpnode/internal/socket", "./httpnode/internal/watch", "./internal/base/logbuf",
+			"./internal/base/steptime", "./internal/base/words", router, metrics,
+		},
 		// The tests of httpnode need these imports to simulate power failures, and to read openapi.yaml and recordings
 		// of nodes.
 		testAllow: []string{"./httpnode/disk", pebble, "./internal/test/api", "go.yaml.in/yaml/v3", s2},
@@ -87,25 +97,44 @@ var storePolicies = []packagePolicy{
 		allow:    []string{"./core", "./core/codec", "./internal/base/errno", "./internal/recovery", pebble},
 	},
 	{
-		packages:  "./httpnode/disk",
-		allow:     []string{"./httpnode/disk/internal/salvage", "./internal/recovery", "golang.org/x/sys/unix", "./core", "./core/causal", "./core/release", "./core/shard", "./core/store", "./core/view", "./internal/base/diskcheck", "./internal/base/errno", "./internal/base/keylist", "./internal/base/logbuf", "./internal/base/words", pebble, xxhash},
+		packages: "./httpnode/disk",
+		allow: []string{
+			"./httpnode/disk/internal/salvage", "./internal/recovery", "golang.org/x/sys/unix", "./core",
+			"./core/causal", "./core/release", "./core/shard", "./core/store", "./core/view",
+			"./internal/base/diskcheck", "./internal/base/errno", "./internal/base/keylist", "./internal/base/logbuf",
+			"./internal/base/words", pebble, xxhash,
+		},
 		testAllow: []string{"./core/..."},
 	},
 	{
-		packages:  "./client",
-		allow:     []string{"./client/internal/policy", "./core/causal", "./core/codec", "./core/shard", "./internal/base/bytesvalue", "./internal/base/cookie", "./internal/base/inlinehttp"},
+		packages: "./client",
+		allow: []string{
+			"./client/internal/policy", "./core/causal", "./core/codec", "./core/shard", "./internal/base/bytesvalue",
+			"./internal/base/cookie", "./internal/base/inlinehttp",
+		},
 		testAllow: []string{"./client/storetest", "./core/hidden", "./core/hlc", "./core/token", "./internal/test/nodeproc"},
 	},
 	{packages: "./client/internal/policy", never: []string{"net", "os"}},
 	{
 		packages: "./client/storetest",
-		allow:    []string{"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc", "./internal/test/poll"},
+		allow: []string{
+			"./client", "./core", "./httpnode", "./internal/test/faultnet", "./internal/test/inproc",
+			"./internal/test/poll",
+		},
 	},
 	{
 		packages: "./cmd/kvnode/...",
-		allow:    append([]string{"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/bytesvalue", "./internal/base/diskcheck", "./internal/base/errno", "./internal/base/keylist", "./internal/base/lines", "./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/planapi", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/..."}, terminal...),
+		allow: append([]string{
+			"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/bytesvalue",
+			"./internal/base/diskcheck", "./internal/base/errno", "./internal/base/keylist", "./internal/base/lines",
+			"./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/planapi",
+			"./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/...",
+		}, terminal...),
 		// Its tests read the alert rules, and simulate a slow disk.
-		testAllow: []string{"./client/storetest", "./internal/test/api", "./internal/test/nodeproc", "./internal/test/relay", "./internal/recording", "go.yaml.in/yaml/v3", pebble},
+		testAllow: []string{
+			"./client/storetest", "./internal/test/api", "./internal/test/nodeproc", "./internal/test/relay",
+			"./internal/recording", "go.yaml.in/yaml/v3", pebble,
+		},
 	},
 	{packages: "./internal/auth"},
 	{packages: "./internal/planapi", allow: []string{"./core/view"}},

@@ -40,7 +40,10 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/tools/mutants/on"}, // instrumented copies of the core import it
 	{
 		packages: "./internal/tools/mutants/...",
-		allow:    []string{"./internal/tools/planted", "./internal/tools/mutants/...", "./internal/base/words", "./internal/kvsim/...", "./internal/tools/gosource", "./netsim/lab"},
+		allow: []string{
+			"./internal/tools/planted", "./internal/tools/mutants/...", "./internal/base/words",
+			"./internal/kvsim/...", "./internal/tools/gosource", "./netsim/lab",
+		},
 	},
 	{packages: "./internal/tools/tutorial", allow: []string{"./internal/kvsim", "./netsim/lab/tab"}, testAllow: []string{"./netsim/lab"}},
 	{
@@ -69,20 +72,30 @@ var supportPolicies = []packagePolicy{
 	{
 		// The tests of this package run the production node, including its IO code, in the simulator. Only tests may
 		// combine the two.
-		packages:  "./internal/test/shell",
-		testAllow: []string{"./internal/tools/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program", "./netsim/program/programtest", "./internal/stack"},
+		packages: "./internal/test/shell",
+		testAllow: []string{
+			"./internal/tools/planted", "./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program",
+			"./netsim/program/programtest", "./internal/stack",
+		},
 	},
 	{
-		packages:  "./internal/test/clients",
-		testAllow: []string{"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard", "./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie", "./internal/base/inlinehttp"},
+		packages: "./internal/test/clients",
+		testAllow: []string{
+			"./client/...", "./core", "./core/causal", "./core/codec", "./core/hlc", "./core/release", "./core/shard",
+			"./core/token", "./examples", "./httpnode", "./internal/auth", "./internal/base/cookie",
+			"./internal/base/inlinehttp",
+		},
 	},
 	{
 		packages:  "./internal/test/docker",
 		testAllow: []string{"./client", "./internal/test/nodeproc", "./internal/test/api", "./internal/test/transcript"},
 	},
 	{
-		packages:  "./internal/test/browser",
-		testAllow: []string{"./netsim", "./netsim/lab", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim", "./internal/test/nodeproc", "./client/..."},
+		packages: "./internal/test/browser",
+		testAllow: []string{
+			"./netsim", "./netsim/lab", "./netsim/picture", "./netsim/example/gossip", "./internal/kvsim",
+			"./internal/test/nodeproc", "./client/...",
+		},
 	},
 	{packages: "./internal/test/arch", allow: []string{"./internal/tools/gosource"}},
 	{packages: "./internal/test/seeded", allow: []string{"pgregory.net/rapid"}},

@@ -16,7 +16,11 @@ var tryPolicies = []packagePolicy{
 	{packages: "./internal/try/fallback", allow: []string{"./internal/try/project", "go.yaml.in/yaml/v3"}},
 	{
 		packages: "./internal/try/...",
-		allow:    append([]string{"./netsim", "./netsim/lab", "./netsim/program/...", "./internal/try/...", "./internal/base/ginkgo", "./internal/base/lines", "./internal/base/mark", "./internal/base/secret", "./internal/version", "./internal/base/words", "github.com/spf13/pflag"}, terminal...),
+		allow: append([]string{
+			"./netsim", "./netsim/lab", "./netsim/program/...", "./internal/try/...", "./internal/base/ginkgo",
+			"./internal/base/lines", "./internal/base/mark", "./internal/base/secret", "./internal/version",
+			"./internal/base/words", "github.com/spf13/pflag",
+		}, terminal...),
 
 		testAllow: []string{"go.yaml.in/yaml/v3"},
 	},

@@ -213,7 +213,8 @@ func (o *soakOperator) startWithoutVolume(i int) error {
 func (o *soakOperator) replace(i int) error {
 	c := o.cluster
 	other := (i + 1) % soakNodes
-	if err := o.changeMembership(other, http.MethodDelete, "/key-value-store-view", fmt.Sprintf(`{"socket-address":%q}`, c.Advertised[i])); err != nil {
+	body := fmt.Sprintf(`{"socket-address":%q}`, c.Advertised[i])
+	if err := o.changeMembership(other, http.MethodDelete, "/key-value-store-view", body); err != nil {
 		return err
 	}
 	if err := c.Nodes[i].Stop(syscall.SIGTERM); err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
-// upgrade upgrades a cluster that runs the program earlier, as docs/store/operations.md describes. A canary goes first,
+// upgrade upgrades a cluster that runs the program earlier, as docs/store/upgrade.md describes. A canary goes first,
 // and is rolled back once. period is the duration of the whole test.
 func (o *soakOperator) upgrade(earlier string, period time.Duration) error {
 	c := o.cluster
