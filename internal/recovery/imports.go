@@ -54,9 +54,6 @@ func (i *storedImport) read() (core.BackupEntry, error) {
 
 // addImports adds the keys that restores have yet to import.
 func (p *Plan) addImports() {
-	isRestoring := func(c *view.Configuration, life view.IncarnationID) bool {
-		return c.MemberOf(life) >= 0 && c.Members[c.MemberOf(life)].Restoring
-	}
 	for _, r := range p.replicas {
 		switch {
 		case len(r.imports) == 0 || p.newest == nil:
@@ -64,10 +61,10 @@ func (p *Plan) addImports() {
 			p.Report.warn("the keys of a backup in %s are left out, because the cluster shows no unfinished restore", r.Path)
 			continue // the deletions of these records may be lost
 		case r.Configuration == nil:
-			p.Report.warn("%s holds a restored backup, and has never joined the cluster; its keys are included, so omit it if it is unrelated", r.Path)
-		case p.newest.PartStage(r.Incarnation) == view.PartImported,
-			isRestoring(r.Configuration, r.Incarnation) && p.newest.MemberOf(r.Incarnation) >= 0 && !isRestoring(p.newest, r.Incarnation):
-			continue // the restore has ended since, and its keys may have been deleted
+			p.Report.warn("%s holds a restored backup, and has never joined the cluster; "+
+				"its keys are included, so omit it if it is unrelated", r.Path)
+		case p.hasRestoreEnded(r):
+			continue // its keys may have been deleted since
 		}
 		for _, e := range r.imports {
 			if e.replaces(p.imports[e.Key]) {
@@ -75,6 +72,20 @@ func (p *Plan) addImports() {
 			}
 		}
 	}
+}
+
+// hasRestoreEnded reports whether the newest configuration shows that the restore of r has ended. r must have a
+// configuration.
+func (p *Plan) hasRestoreEnded(r *replica) bool {
+	life := r.Incarnation
+	if p.newest.PartStage(life) == view.PartImported {
+		return true
+	}
+	isRestoring := func(c *view.Configuration) bool {
+		i := c.MemberOf(life)
+		return i >= 0 && c.Members[i].Restoring
+	}
+	return isRestoring(r.Configuration) && p.newest.MemberOf(life) >= 0 && !isRestoring(p.newest)
 }
 
 func (p *Plan) mayBeImporting(r *replica) bool {

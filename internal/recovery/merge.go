@@ -82,7 +82,8 @@ func (p *Plan) forEachKey(withSystemKeys bool, yield func(*mergedKey) error) err
 			others = others[1:]
 		}
 		for i := range cursors {
-			if copies[i] = nil; cursors[i].head != nil && cursors[i].head.Key == key {
+			copies[i] = nil
+			if cursors[i].head != nil && cursors[i].head.Key == key {
 				copies[i] = cursors[i].head
 				if err := cursors[i].advance(); err != nil {
 					return err
@@ -112,7 +113,8 @@ func (c *cursor) advance() (err error) {
 }
 
 func smallestKey(cursors []cursor, sorted []string) (key string, ok bool) {
-	if ok = len(sorted) > 0; ok {
+	ok = len(sorted) > 0
+	if ok {
 		key = sorted[0]
 	}
 	for i := range cursors {
@@ -226,14 +228,18 @@ func isSameVersion(a, b *store.Version) bool {
 
 // mergeOptional merges v into merged, which may be nil. The tombstone of an expired write wins against its value.
 func mergeOptional(merged, v *store.Version) *store.Version {
-	if merged != nil && v.Dot.Replica == merged.Dot.Replica && v.Clock() != merged.Clock() && !v.IsCounterOrSet() && !merged.IsCounterOrSet() {
+	if merged == nil {
+		return v
+	}
+	arePlain := !v.IsCounterOrSet() && !merged.IsCounterOrSet()
+	if arePlain && v.Dot.Replica == merged.Dot.Replica && v.Clock() != merged.Clock() {
 		// A node that was rolled back has reused sequence numbers, so only the timestamps order its writes.
 		if v.Clock() > merged.Clock() {
 			return v
 		}
 		return merged
 	}
-	if merged == nil || v.Deleted && v.Dot == merged.Dot && !v.IsCounterOrSet() && !merged.IsCounterOrSet() {
+	if arePlain && v.Deleted && v.Dot == merged.Dot {
 		return v
 	}
 	return store.MergeVersions(merged, v)

@@ -76,7 +76,7 @@ type Plan struct {
 	unapplied map[string]*store.Version   // the writes of log entries and committed intents, by key
 	imports   map[string]*storedImport    // the keys that an unfinished restore has yet to import
 	reached   map[causal.ReplicaID]uint64 // caches survivingWrites
-	err       error                       // the first error of lookup
+	err       error                       // the first error of a lookup; see fail
 }
 
 // NewPlan reads all directories twice. It calls progress for each record or key.
@@ -85,14 +85,18 @@ func NewPlan(ctx context.Context, directories []Directory, progress func()) (*Pl
 }
 
 // NewPlanForKeys is like NewPlan, but its report lists only the transactions that were still open. If a shard is missing,
-// the list of the others can have all keys.
+// the list of the finished ones can grow as large as the set of all keys.
 func NewPlanForKeys(ctx context.Context, directories []Directory, progress func()) (*Plan, error) {
 	return newPlan(ctx, directories, progress, false)
 }
 
 func newPlan(ctx context.Context, directories []Directory, progress func(), listsFinished bool) (*Plan, error) {
-	p := &Plan{unapplied: map[string]*store.Version{}, imports: map[string]*storedImport{}, reached: map[causal.ReplicaID]uint64{}}
-	p.listsFinished = listsFinished
+	p := &Plan{
+		listsFinished: listsFinished,
+		unapplied:     map[string]*store.Version{},
+		imports:       map[string]*storedImport{},
+		reached:       map[causal.ReplicaID]uint64{},
+	}
 	// The lists must not be null in JSON.
 	p.Report.MissingShards = []string{}
 	p.Report.Warnings = []string{}
@@ -164,7 +168,8 @@ func (p *Plan) skipUnusedClusters(replicas []*replica, hasKeys map[token.Cluster
 	used := slices.IndexFunc(replicas, func(r *replica) bool { return r.Configuration != nil && hasKeys[r.Configuration.Cluster] })
 	for i, r := range replicas {
 		if i < used && r.Configuration != nil {
-			p.Report.warn("the current data of %s is left out, because its cluster %016x has no keys", r.Path, uint64(r.Configuration.Cluster))
+			p.Report.warn("the current data of %s is left out, because its cluster %016x has no keys",
+				r.Path, uint64(r.Configuration.Cluster))
 			continue
 		}
 		kept = append(kept, r)
@@ -180,7 +185,8 @@ func (p *Plan) addDirectory(replicas []*replica) error {
 		switch c := r.Configuration; {
 		case c == nil:
 		case first != nil && c.Cluster != first.Configuration.Cluster:
-			p.Report.warn("%s is left out, because it belongs to the earlier cluster %016x; to recover that cluster, pass this path instead", r.Path, uint64(c.Cluster))
+			p.Report.warn("%s is left out, because it belongs to the earlier cluster %016x; to recover that cluster, pass this path instead",
+				r.Path, uint64(c.Cluster))
 			continue
 		case p.newest != nil && c.Cluster != p.newest.Cluster:
 			return fmt.Errorf("%w: %s to %016x, and %s to %016x",

@@ -198,13 +198,15 @@ func (p *Plan) describe(found *findings) {
 		}
 	}
 	if address := p.newest.RestoringMember(); address != "" {
-		report.warn("%s had not finished restoring a backup; the keys that it had yet to import are only on its disk and in that backup", address)
+		report.warn("%s had not finished restoring a backup; the keys that it had yet to import are only on its disk and in that backup",
+			address)
 	}
 	if len(p.newest.IncompleteRestores()) > 0 {
 		report.warn("the cluster's restore was incomplete: %s", p.newest.DescribeIncompleteRestores())
 	}
 	if found.doubtful > 0 {
-		report.warnOfStaleKeys("%s from the disks of former members may have been deleted since, but may also be the only copy; they are recovered, for example %s",
+		report.warnOfStaleKeys("%s from the disks of former members may have been deleted since, but may also be the only copy; "+
+			"they are recovered, for example %s",
 			words.Counted(found.doubtful, "key"), words.List(found.examples))
 	}
 }
@@ -244,7 +246,8 @@ func (p *Plan) warnOfMissingOwners(s *view.Shard) {
 	if 2*len(missing) > len(s.Serving) {
 		writes = "writes, even with a quorum,"
 	}
-	p.Report.warn("shard %v is missing the data of %s, so its %s are lost if they had reached no other replica", s.ID, words.List(p.addresses(missing)), writes)
+	p.Report.warn("shard %v is missing the data of %s, so its %s are lost if they had reached no other replica",
+		s.ID, words.List(p.addresses(missing)), writes)
 }
 
 func (p *Plan) describeDisk(r *replica) Disk {
