@@ -44,7 +44,8 @@ func (e *engine) rejectOtherClusters(next http.Handler) http.Handler {
 		case r.URL.Path == nodesPath: // a client needs it to find a restored cluster
 			next.ServeHTTP(w, r)
 		case !valid:
-			writeError(w, r, http.StatusBadRequest, fmt.Sprintf("%s must be one cluster id from %s, got %.40q", clusterHeader, nodesPath, values))
+			reason := fmt.Sprintf("%s must be one cluster id from %s, got %.40q", clusterHeader, nodesPath, values)
+			writeError(w, r, http.StatusBadRequest, reason)
 		case own == 0:
 			writeUnavailable(w, r, "This node is not a member of a cluster; try another node")
 		default:

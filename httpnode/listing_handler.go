@@ -126,7 +126,9 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 		case name == sessionParameter:
 			return q, fmt.Sprintf("session is %.100q; cookie is expected", text)
 		default:
-			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, delimiter, after, after-prefix, end, end-prefix, reverse, limit, values, partial, key, quorum and session. Encode an ampersand in a value as %%26", name)
+			return q, fmt.Sprintf("%.100q is not a parameter of a listing; the parameters are prefix, delimiter, after, after-prefix, "+
+				"end, end-prefix, reverse, limit, values, partial, key, quorum and session. "+
+				"Encode an ampersand in a value as %%26", name)
 		}
 	}
 	if q.Keys != nil {

@@ -254,7 +254,8 @@ func (s *memorySurvey) demandsOfRestore() (demands []memoryDemand) {
 // that are up.
 func (e *engine) configurationAndUpMembers() (c *view.Configuration, up []string) {
 	e.inspectMachine(func(m stateMachine) {
-		if c = m.Configuration(); c == nil {
+		c = m.Configuration()
+		if c == nil {
 			return
 		}
 		for i, member := range c.Members {

@@ -39,14 +39,19 @@ func (a *clientAPI) servePreview(w http.ResponseWriter, r *http.Request, _ httpr
 
 // serveClusterChange starts a removal or a change of the replica count. It responds once that is decided.
 func (a *clientAPI) serveClusterChange(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
-	switch change, ok := a.readClusterChange(w, r); {
-	case !ok:
-	case change.Kind == view.AddMembers || change.Kind == view.ChangeShardCount:
+	change, ok := a.readClusterChange(w, r)
+	if !ok {
+		return
+	}
+	if change.Kind == view.AddMembers || change.Kind == view.ChangeShardCount {
 		writeError(w, r, http.StatusBadRequest, "This action can only be previewed; use /key-value-store-view or /key-value-store-shard/")
-	case a.isWithinLimits(w, r, change):
-		if plan, epoch := a.submitForPlan(w, r, wire.OpReconfigure, change); plan != nil {
-			writePlan(w, "Change started successfully", plan, epoch)
-		}
+		return
+	}
+	if !a.isWithinLimits(w, r, change) {
+		return
+	}
+	if plan, epoch := a.submitForPlan(w, r, wire.OpReconfigure, change); plan != nil {
+		writePlan(w, "Change started successfully", plan, epoch)
 	}
 }
 

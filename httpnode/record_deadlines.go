@@ -55,7 +55,8 @@ func (opts *requestOptions) parseDeadline(values []string) {
 // setDeadline is parseDeadline for a write, whose idempotency key has been parsed.
 func (opts *requestOptions) setDeadline(values []string) {
 	if hidden.StreamCallOf(opts.id).End == 0 {
-		opts.recordError("%s needs an Idempotency-Key of the form %sNAME-END.N; use until= for other writes", deadlineHeader, wire.StreamIDPrefix)
+		opts.recordError("%s needs an Idempotency-Key of the form %sNAME-END.N; use until= for other writes",
+			deadlineHeader, wire.StreamIDPrefix)
 	}
 	opts.parseDeadline(values)
 }
@@ -122,7 +123,8 @@ func parseStreamList(list jsonSpan) (releases []wire.StreamRelease, problem stri
 		err := json.Unmarshal(text, &stream)
 		isComplete := err == nil && stream.Slot != nil && stream.Checksum != nil
 		if !isComplete || *stream.Slot >= shard.Slots || hidden.StreamCallOf(stream.Key).End == 0 {
-			return nil, fmt.Sprintf("streams[%d] is %.100s; it needs a key of the form %sNAME-END.N, a slot below %d, and a checksum as a decimal string",
+			return nil, fmt.Sprintf("streams[%d] is %.100s; it needs a key of the form %sNAME-END.N, a slot below %d, "+
+				"and a checksum as a decimal string",
 				len(releases), text, wire.StreamIDPrefix, shard.Slots)
 		}
 		releases = append(releases, wire.StreamRelease{ID: stream.Key, Slot: *stream.Slot, Checksum: *stream.Checksum})

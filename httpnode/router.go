@@ -41,6 +41,8 @@ func (n *Node) routes(a *clientAPI) []route {
 	}
 	lists := n.newListHandler(a)
 	one := func(r *http.Request, _ httprouter.Params) string { return keyFromPath(r) }
+	backups := &backupHandler{node: n, busy: newClientSemaphore(1, n.guard)}
+	snapshots := &snapshotHandler{node: n, busy: newClientSemaphore(maxConcurrentSnapshots, n.guard)}
 	return []route{
 		{get, keyPathPrefix + "*key", auth.Read, one, false, k.serveGet},
 		{put, keyPathPrefix + "*key", auth.Write, one, false, k.servePut},
@@ -77,9 +79,9 @@ func (n *Node) routes(a *clientAPI) []route {
 		{get, nodesPath, auth.ListNodes, nil, false, n.serveNodeList},
 		{get, openAPIPath, auth.ListNodes, nil, false, serveOpenAPI},
 		{get, metricsPath, auth.Observe, nil, false, n.newMetricsHandler()},
-		{get, backupPath, auth.Read, nil, true, (&backupHandler{node: n, busy: newClientSemaphore(1, n.guard)}).serveBackup},
+		{get, backupPath, auth.Read, nil, true, backups.serveBackup},
 		{post, backupPath, auth.Read, nil, true, newBackupReporter(a).serveBackupReport},
-		{get, snapshotPath, auth.Read, snapshotKeyPrefix, true, (&snapshotHandler{node: n, busy: newClientSemaphore(maxConcurrentSnapshots, n.guard)}).serveSnapshot},
+		{get, snapshotPath, auth.Read, snapshotKeyPrefix, true, snapshots.serveSnapshot},
 		{get, verificationPath, auth.Administer, nil, false, a.serveVerification},
 		{post, verificationPath, auth.Administer, nil, true, a.serveVerification},
 		{get, setAsidePath, auth.Read, nil, true, n.serveSetAsideKeys},

@@ -44,9 +44,14 @@ type protection struct {
 func (n *Node) protections() []protection {
 	s := &n.config.Doors
 	return []protection{
-		{"peer-authentication", "peer authentication", cmp.Or(s.Secret, s.SecretFile, s.CAFile) != "", n.guard.AcceptsUnauthenticatedPeers()},
-		{"client-tls", "TLS for clients", s.CertFile != "", s.PlainToo},
-		{"client-authentication", "client authentication", s.ClientsFile != "", false},
+		{
+			name:        "peer-authentication",
+			description: "peer authentication",
+			isSet:       cmp.Or(s.Secret, s.SecretFile, s.CAFile) != "",
+			isOptional:  n.guard.AcceptsUnauthenticatedPeers(),
+		},
+		{name: "client-tls", description: "TLS for clients", isSet: s.CertFile != "", isOptional: s.PlainToo},
+		{name: "client-authentication", description: "client authentication", isSet: s.ClientsFile != ""},
 	}
 }
 
@@ -76,8 +81,8 @@ func (n *Node) applyDowngradePolicy() (problem string, err error) {
 		}
 	}
 	if len(missing) > 0 {
-		problem = fmt.Sprintf("%s has run with %s, which its settings no longer enable; restore --certs-dir and its files, or start it once with "+
-			"--security-downgrade=allow (SECURITY_DOWNGRADE) if that is intended", n.Address(), words.List(missing))
+		problem = fmt.Sprintf("%s has run with %s, which its settings no longer enable; restore --certs-dir and its files, "+
+			"or start it once with --security-downgrade=allow (SECURITY_DOWNGRADE) if that is intended", n.Address(), words.List(missing))
 		if n.config.SecurityDowngrade == DowngradeRefuse {
 			return "", fmt.Errorf("refusing to start: %s", problem)
 		}

@@ -56,6 +56,7 @@ func findBlockedTombstones(m stateMachine, memory *memoryMonitor, wasPresent boo
 		return nil
 	}
 	return &ProblemStatus{Kind: problemTombstonesBlocked, Member: down, Text: fmt.Sprintf(
-		"while %s is down, %s cannot be removed, and they will fill the memory; bring it back or remove it with kvnode member remove, or let --replace-after do that",
+		"while %s is down, %s cannot be removed, and they will fill the memory; "+
+			"bring it back or remove it with kvnode member remove, or let --replace-after do that",
 		down, words.Counted(m.Stats().Tombstones, "tombstone"))}
 }

@@ -78,7 +78,8 @@ func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
 				return q, fmt.Sprintf("pulse is %.100q; a whole number of seconds from 1 to %d is expected", text, watchHeartbeat/time.Second)
 			}
 		default:
-			return q, fmt.Sprintf("%.100q is not a parameter of a watch stream; the parameters are prefix, key, values, pulse, causal-metadata and last-event-id", name)
+			return q, fmt.Sprintf("%.100q is not a parameter of a watch stream; "+
+				"the parameters are prefix, key, values, pulse, causal-metadata and last-event-id", name)
 		}
 	}
 	q.LastEventID = cmp.Or(r.Header.Get("Last-Event-ID"), q.LastEventID) // a reconnecting browser reuses its URL, so the header wins

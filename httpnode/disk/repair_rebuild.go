@@ -139,12 +139,12 @@ func (l *Log) writeToReplacement(g *commitGroup) {
 // discardReplacement cleans up after a repair, whether or not it has succeeded.
 func (l *Log) discardReplacement() {
 	s := l.replacement
-	hasFailed := l.betweenCommits(func() error {
+	err := l.betweenCommits(func() error {
 		l.replacement = nil
 		l.uncopied = nil
 		return l.store.checkDirectory()
-	}) != nil
-	if hasFailed { // a commit may still be using s, and the next start may need the directories
+	})
+	if err != nil { // a commit may still be using s, and the next start may need the directories
 		if s != nil {
 			s.stuck.Store(true)
 		}

@@ -123,8 +123,11 @@ func (e *lossEvidence) isBelowSharedWatermark(v *store.Version) bool {
 // of a member that is removed without a handover retires too, but at least one epoch after that removal.
 func (e *lossEvidence) wasHandedOver(slot shard.Slot) bool {
 	for i := range e.membership.Assignments {
-		if a := &e.membership.Assignments[i]; a.Life == e.old.Incarnation && a.Slots.Has(slot) &&
-			(a.Stage != view.Closed || !e.current.Configuration.Retired(a.Replica, e.membership.Epoch+1)) {
+		a := &e.membership.Assignments[i]
+		if a.Life != e.old.Incarnation || !a.Slots.Has(slot) {
+			continue
+		}
+		if a.Stage != view.Closed || !e.current.Configuration.Retired(a.Replica, e.membership.Epoch+1) {
 			return false
 		}
 	}

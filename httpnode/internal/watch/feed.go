@@ -114,10 +114,14 @@ func (f *feed) run(ctx context.Context) {
 // whether that is a failure.
 func (f *feed) awaitChanges(ctx, patient context.Context) fetchResult {
 	began := time.Now()
-	for outcome := fetchDone; outcome == fetchDone && patient.Err() == nil && f.configuration.Enables(release.FilteredWatches); {
-		outcome = f.advance(ctx, patient, true)
+	canWait := f.configuration.Enables(release.FilteredWatches)
+	for canWait && patient.Err() == nil {
+		outcome := f.advance(ctx, patient, true)
 		if outcome == fetchCompacted {
 			return outcome
+		}
+		if outcome != fetchDone {
+			break
 		}
 	}
 	fetch.Sleep(patient, busyPollInterval-time.Since(began))

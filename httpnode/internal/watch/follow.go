@@ -143,7 +143,7 @@ func (f *follower) awaitJoining(ctx context.Context, now *progress) (awaited <-c
 			hasTried = hasTried || f.isUsable(f.base, i) && !f.base.states[i].isFailing
 		}
 	}
-	if hasTried { // another owner has responded than to the feed
+	if hasTried { // the catch-up and the feed have reached different owners
 		fetch.Sleep(ctx, retryDelay/2)
 	}
 	return nil, !canJoin

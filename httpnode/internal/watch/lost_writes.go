@@ -36,7 +36,11 @@ func (w *Watcher) isNewlyLost(c *view.Configuration, dot causal.Dot) bool {
 	if a == nil || !a.Dead || !a.Fixed {
 		return false
 	}
-	if before := w.configuration; before != nil && before.Rounds == c.Rounds || before == nil && w.position.Epoch > a.Round {
+	wasKnown := w.position.Epoch > a.Round
+	if w.configuration != nil {
+		wasKnown = w.configuration.Rounds == c.Rounds
+	}
+	if wasKnown {
 		return false
 	}
 	for slot := range shard.Slot(shard.Slots) {
