@@ -85,7 +85,9 @@ func newExportCommand(env environment) *cobra.Command {
 	command.Flags().StringVar(&selection.after, "after", "", "export only the keys greater than `KEY`")
 	command.Flags().StringVar(&selection.end, "end", "", "export only the keys less than `KEY`")
 	command.Flags().StringVar(&file, "continue", "", "append to `FILE`, resuming after the last key in it")
-	addSettingFlags(command, []setting{{flag: consistencyFlag, usage: "`SETTING`: strong needs a quorum in every shard; default and available do not"}})
+	addSettingFlags(command, []setting{
+		{flag: consistencyFlag, usage: "`SETTING`: strong needs a quorum in every shard; default and available do not"},
+	})
 	addClientFlags(command)
 	return command
 }

@@ -227,8 +227,9 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	}
 	imp.mode.printSummary(imp.stdout, imp.name, imp.effects)
 	if n := imp.writer.repeated.Load(); n > 0 {
-		fmt.Fprintf(imp.stderr, "%s: %s again, because the outcome of the first write request was unknown. A paused node may apply that request late, "+
-			"over newer values; in that case, import the file again\n", imp.name, formatLineCountWithVerb(n, "was written", "were written"))
+		fmt.Fprintf(imp.stderr, "%s: %s again, because the outcome of the first write request was unknown. "+
+			"A paused node may apply that request late, over newer values; in that case, import the file again\n",
+			imp.name, formatLineCountWithVerb(n, "was written", "were written"))
 	}
 	switch {
 	case imp.skipped > 0 && len(imp.effects) == 0:

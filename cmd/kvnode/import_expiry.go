@@ -21,7 +21,8 @@ const maxExpiryWarnings = 20
 
 var (
 	// expiryName matches the names that other programs give to an expiry time or a time to live, in snake case.
-	expiryName = regexp.MustCompile(`expir|(^|_)(p?ttl(ms|s|secs?|seconds)?|exp(_?time)?|ex|px|pexpire|until|till|deadline|timeout|lifetime|lifespan|` +
+	expiryName = regexp.MustCompile(`expir|(^|_)(p?ttl(ms|s|secs?|seconds)?|exp(_?time)?|ex|px|pexpire|` +
+		`until|till|deadline|timeout|lifetime|lifespan|` +
 		`max_?age|time_?to_?live|not_?(on_?or_?)?after|valid_?(until|to|thru|through|for)|(delete|evict|purge)_?(at|after|on|time))(_|$)`)
 
 	wordBoundary = regexp.MustCompile(`([a-z0-9])([A-Z])`)
@@ -44,7 +45,8 @@ func unixTimeIn(ttl time.Duration) (at time.Time, probable bool) {
 // describeUnixTime returns the warning about a time to live that is probably the Unix time at.
 func describeUnixTime(at time.Time) string {
 	const secondsPerYear = 365.25 * 24 * 60 * 60
-	return fmt.Sprintf("looks like the Unix time %s, but is taken as a time to live of %.0f years", at.Format(time.RFC3339), float64(at.Unix())/secondsPerYear)
+	years := float64(at.Unix()) / secondsPerYear
+	return fmt.Sprintf("looks like the Unix time %s, but is taken as a time to live of %.0f years", at.Format(time.RFC3339), years)
 }
 
 // expiryChecker finds the fields of an import that probably make a key live longer than the user intends. The zero
@@ -72,10 +74,11 @@ func (c *expiryChecker) check(text []byte, e httpnode.Entry) (warnings []string)
 		field := fmt.Sprintf("%.100q:%.50s", name, words.EscapeJSONControls(oneLine))
 		switch {
 		case e.TTL == 0:
-			warnings = append(warnings, field+` is ignored, so the key never expires; if it should, rename the field to "expires" for a time, `+
-				`or to "ttl" for a number of seconds, and import again`)
+			warnings = append(warnings, field+` is ignored, so the key never expires; `+
+				`if it should, rename the field to "expires" for a time, or to "ttl" for a number of seconds, and import again`)
 		case isSourceOfTTL(fields[name], e.TTL):
-			warnings = append(warnings, field+" "+describeUnixTime(unixTime)+`; if it is a time, rename the field to "expires", and import again`)
+			warnings = append(warnings, field+" "+describeUnixTime(unixTime)+
+				`; if it is a time, rename the field to "expires", and import again`)
 		default:
 			continue
 		}

@@ -66,7 +66,8 @@ and 127 if it does not exist.`,
 	}, l.run)
 	command.Flags().DurationVar(&l.ttl, "ttl", 15*time.Second, "time to live of the lease; below 10s, it may be lost when a node fails")
 	command.Flags().DurationVar(&l.wait, "wait", 0, "wait at most this long for the lease; with 0, try once (default: no limit)")
-	command.Flags().DurationVar(&l.killAfter, "kill-after", 2*time.Second, "time between SIGTERM and SIGKILL if the lease is lost, or after a second signal")
+	command.Flags().DurationVar(&l.killAfter, "kill-after", 2*time.Second,
+		"time between SIGTERM and SIGKILL if the lease is lost, or after a second signal")
 	command.Flags().StringVar(&l.holder, "holder", "", "`NAME` of the holder, as kvnode get shows it (default: host name and process id)")
 	command.Flags().Lookup("json").Hidden = true // only COMMAND prints
 	return command
@@ -79,7 +80,8 @@ func (l *lockCommand) checkArguments(cmd *cobra.Command, args []string) error {
 	case l.wait < 0 || l.killAfter < 0:
 		return usagef("--wait and --kill-after must not be negative, got %v", min(l.wait, l.killAfter))
 	}
-	if l.waitIsLimited = cmd.Flags().Changed("wait"); l.holder == "" {
+	l.waitIsLimited = cmd.Flags().Changed("wait")
+	if l.holder == "" {
 		host, _ := os.Hostname() // the process id alone will do
 		l.holder = fmt.Sprintf("%s:%d", host, os.Getpid())
 	}

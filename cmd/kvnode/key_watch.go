@@ -72,7 +72,8 @@ func (w *watchCommand) run(ctx context.Context, args []string) error {
 	if !w.prefix {
 		err := w.watch(ctx, client.WatchConfig{Keys: args}, args)
 		// Before release 0.7.0, a key can be watched only as a prefix.
-		if outdated := errors.Is(err, client.Invalid) && strings.Contains(err.Error(), "needs release"); !outdated || len(args) > 1 {
+		outdated := errors.Is(err, client.Invalid) && strings.Contains(err.Error(), "needs release")
+		if !outdated || len(args) > 1 {
 			return err
 		}
 	}

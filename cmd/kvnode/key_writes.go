@@ -216,11 +216,14 @@ batches, so a key that is written in the meantime may remain.`,
 		},
 	}, func(ctx context.Context, args []string) (err error) {
 		deleted := 0
-		existed := false
 		if prefix {
 			deleted, err = k.store.DeletePrefix(ctx, args[0])
-		} else if existed, err = k.store.Delete(ctx, args[0], result.options(condition.given)...); existed {
-			deleted = 1
+		} else {
+			var existed bool
+			existed, err = k.store.Delete(ctx, args[0], result.options(condition.given)...)
+			if existed {
+				deleted = 1
+			}
 		}
 		switch {
 		case err != nil && deleted > 0:

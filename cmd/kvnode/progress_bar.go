@@ -41,7 +41,8 @@ func newProgressBar(env environment, what string, keys uint64) *progressBar {
 		figures = []decor.Decorator{decor.Percentage(decor.WCSyncSpace), count}
 	}
 	// With an initial total, the bar would end as soon as it reaches the estimate.
-	b.bar = b.container.New(0, style, mpb.BarRemoveOnComplete(), mpb.PrependDecorators(decor.Name(what+"  ")), mpb.AppendDecorators(figures...))
+	b.bar = b.container.New(0, style, mpb.BarRemoveOnComplete(),
+		mpb.PrependDecorators(decor.Name(what+"  ")), mpb.AppendDecorators(figures...))
 	return b
 }
 

@@ -91,7 +91,8 @@ incomplete data, start any node with --accept-partial-restore and the backup id 
 	command.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&check, "check", false, "only validate the files; write nothing")
 	command.Flags().Var(&part, "part", "restore only part `I/N` of the keys; other nodes must restore the other parts")
-	command.Flags().StringVar(&reportTo, "report-to", "", "with --check: record a valid backup in its cluster, through the node at `ADDRESS`")
+	command.Flags().StringVar(&reportTo, "report-to", "",
+		"with --check: record a valid backup in its cluster, through the node at `ADDRESS`")
 	addRestoreTargetFlags(command)
 	addClientFlags(command)
 	return command

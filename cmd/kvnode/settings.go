@@ -59,7 +59,8 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"leader-region", &o.Machine.LeaderRegion, "prefer the region `NAME` for the leaders of shards, which decide conditional writes, and return leadership there after an outage; use the same value on all nodes"},
 			{"require-quorum", &o.RequireQuorum, "treat every request as if it had quorum=true: reads are linearizable, and nothing is served without a quorum; use the same value on all nodes"},
 			{"replace-after", (*durationWithUnit)(&o.Machine.ReplaceAfter), "remove a member that has been down for `DURATION`, which loses the writes that only it had, and move a member without a shard into its place; use the same value on all nodes (with a unit, at least 1s; default never)"},
-			{expectCluster, &o.expectedCluster, "belong only to the cluster with this `ID`, as printed by kvnode status, and never bootstrap a new one; set it on all nodes once the cluster has formed"},
+			{expectCluster, &o.expectedCluster, "belong only to the cluster with this `ID`, as printed by kvnode status, " +
+				"and never bootstrap a new one; set it on all nodes once the cluster has formed"},
 			{excludeCluster, &o.excludedClusters, "never join the clusters with these comma-separated `IDS`, as printed by kvnode recover; use the same value on all nodes"},
 		}},
 		{"Storage", []setting{
@@ -68,11 +69,13 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"replace-corrupt", &o.storage.setAside, "move corrupt data aside within the data directory, and rejoin as an empty node"},
 			{"min-free", newByteSizeSetter(&o.storage.minFree), "reject new values when free disk space is below `SIZE`, and all writes below a quarter of it (default 256 MiB, or 5% of the disk if that is less)"},
 			{acceptPartialRestore, &o.acceptedRestores, "let the whole cluster serve the restored backups with these comma-separated `IDS` although parts are missing; kvnode status prints the ids"},
-			{acceptDataLoss, &o.acceptedLosses, "rejoin without the missing or outdated volumes with these comma-separated `IDS`, and lose the writes that only they hold; kvnode status prints the ids"},
+			{acceptDataLoss, &o.acceptedLosses, "rejoin without the missing or outdated volumes with these comma-separated `IDS`, " +
+				"and lose the writes that only they hold; kvnode status prints the ids"},
 			{"keep-deletions", &o.Machine.KeepTombstones, "keep tombstones forever in the whole cluster, so that an older backup cannot bring back deleted keys"},
 		}},
 		{"Limits", []setting{
-			{maxMemory, newByteSizeSetter(&o.MaxMemory), "limit memory to `SIZE`; rarely used values then stay on disk, but keys, sets and arrays must fit (default the container's limit)"},
+			{maxMemory, newByteSizeSetter(&o.MaxMemory), "limit memory to `SIZE`; rarely used values then stay on disk, " +
+				"but keys, sets and arrays must fit (default the container's limit)"},
 			{"max-key-length", newByteSizeSetter(&o.MaxKeyLength), "maximum `SIZE` of a key after URL-decoding (default 1024, at most 8 KiB)"},
 			{"max-value-size", newByteSizeSetter(&o.MaxValueSize), "maximum `SIZE` of a value as JSON text (default 1 MiB, at most 32 MiB)"},
 			{idempotencyWindow, &o.Machine.RepeatWindow, "remember each Idempotency-Key for `DURATION`; use the same value on all nodes (at least 1m; 0 means the default, 5m)"},
@@ -85,9 +88,11 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{tlsCA, &o.Doors.CAFile, "PEM `FILE` with the CA that signs node certificates and no others; without a cluster secret, it authenticates peers"},
 			{"tls-optional", &o.Doors.PlainToo, "also accept clients without TLS, while they migrate"},
 			{"clients", &o.Doors.ClientsFile, "`FILE` of clients and their permissions; kvnode client generates its lines"},
-			{"security-downgrade", (*string)(&o.SecurityDowngrade), "`POLICY` if the data directory has been used with TLS or authentication that is now missing: refuse to start, report a problem, or allow it from now on (default report)"},
+			{"security-downgrade", (*string)(&o.SecurityDowngrade), "`POLICY` if the data directory has been used with " +
+				"TLS or authentication that is now missing: refuse to start, report a problem, or allow it from now on (default report)"},
 			{"audit-log", &o.Doors.AuditFile, "record membership changes, shard changes and backups in `FILE`, with client and outcome (default the node's log)"},
-			{"host-allowlist", &o.AllowedHosts, "serve only requests for these comma-separated host `NAMES`, for the node's own address, for localhost and for IP addresses; this protects against DNS rebinding (default any host)"},
+			{"host-allowlist", &o.AllowedHosts, "serve only requests for these comma-separated host `NAMES`, " +
+				"for the node's own address, for localhost and for IP addresses; this protects against DNS rebinding (default any host)"},
 			{"open-paths", &o.openPaths, "`PATHS` among /healthz, /readyz, /startupz and /metrics that need no client secret, or none (default the first three)"},
 		}},
 		{"Logging and debugging", []setting{

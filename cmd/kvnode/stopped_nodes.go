@@ -66,7 +66,8 @@ func readStoppedNodes(ctx context.Context, env environment, dirs []string, allow
 	}
 	unreadable := len(n.plan.Report.UnreadableKeys)
 	if unreadable > 0 && !allowMissing {
-		return nil, usagef("nothing was written, because the directories lack the value of %s; add another one, or pass --%s to accept the loss",
+		return nil, usagef("nothing was written, because the directories lack the value of %s; "+
+			"add another one, or pass --%s to accept the loss",
 			words.Counted(unreadable, "key"), allowMissingShards)
 	}
 	return n, nil
