@@ -20,8 +20,8 @@ const detourReadTimeout = time.Second
 // mayTakeDetour reports whether the call stays with the nearest node only to avoid the latency of other regions.
 func (c *callState) mayTakeDetour() bool {
 	r := c.request
-	return c.consistency == Default && r.key != "" && (c.quorum == quorumIgnored || c.quorum == quorumPreferred && r.isWrite()) &&
-		!r.plainByOption && c.staysInRegion()
+	needsNoQuorum := c.quorum == quorumIgnored || c.quorum == quorumPreferred && r.isWrite()
+	return c.consistency == Default && r.key != "" && needsNoQuorum && !r.plainByOption && c.staysInRegion()
 }
 
 // takeDetour makes the call prefer another replica if the nearest has no quorum and the other can serve it, and reports

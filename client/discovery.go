@@ -72,8 +72,24 @@ func (s *Store) discoverMembers() {
 	if moved { // the statuses of the new cluster were discarded as foreign
 		found = s.fetchStatuses(known, func(*node, *clusterStatus) {})
 	}
-	members, reached := map[string]clusterMember{}, map[string]bool{} // by address
-	var others []*node
+	members, others := s.listedMembers(known, found)
+	useAtOnce := func(n *node, st *clusterStatus) { // another node may hang for discoveryTimeout
+		s.nodes.addDiscoveredNode(n, members[st.Address])
+	}
+	for i, st := range s.fetchStatuses(others, useAtOnce) {
+		if st != nil {
+			known = append(known, others[i])
+			found = append(found, st)
+		}
+	}
+	s.nodes.updateFromMemberLists(known, found, members)
+}
+
+// listedMembers returns the members that the statuses list, by address, and a new node for each member that has not
+// returned a status itself. found[i] is the status of known[i], or nil.
+func (s *Store) listedMembers(known []*node, found []*clusterStatus) (members map[string]clusterMember, others []*node) {
+	members = map[string]clusterMember{}
+	reached := map[string]bool{} // by address
 	for _, st := range found {
 		if st != nil {
 			reached[st.Address] = true
@@ -91,15 +107,7 @@ func (s *Store) discoverMembers() {
 			members[m.Address] = m
 		}
 	}
-	useAtOnce := func(n *node, st *clusterStatus) { // another node may hang for discoveryTimeout
-		s.nodes.addDiscoveredNode(n, members[st.Address])
-	}
-	for i, st := range s.fetchStatuses(others, useAtOnce) {
-		if st != nil {
-			known, found = append(known, others[i]), append(found, st)
-		}
-	}
-	s.nodes.updateFromMemberLists(known, found, members)
+	return members, others
 }
 
 // fetchStatuses fetches the status of all nodes concurrently. The element for a node that returns no status is nil.

@@ -117,7 +117,11 @@ type attemptOutcome struct {
 
 // skippedNode returns the outcome for a node that cannot serve r.
 func skippedNode(n *node, r *request, needs, reason string) attemptOutcome {
-	return attemptOutcome{node: n, response: &nodeResponse{Reason: reason, Needs: needs}, err: &Error{Code: Unavailable, Key: r.key, Node: n.baseURL, Reason: reason}}
+	return attemptOutcome{
+		node:     n,
+		response: &nodeResponse{Reason: reason, Needs: needs},
+		err:      &Error{Code: Unavailable, Key: r.key, Node: n.baseURL, Reason: reason},
+	}
 }
 
 // needs returns the missing requirement of a failed attempt, or "" if the response names none.
@@ -253,14 +257,11 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		status:     response.StatusCode,
 		retryAfter: response.Header.Get("Retry-After") != "",
 		noQuorum:   response.Header.Get(quorumHeader) == "none",
+		Revision:   Revision(response.Header.Get(revisionHeader)),
 	}
-	resp.Revision = Revision(response.Header.Get(revisionHeader))
 	if parseErr := resp.decode(text); parseErr != nil && resp.status < http.StatusBadRequest {
-		return attemptOutcome{
-			node: n,
-			sent: begin,
-			err:  &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: "the response is not from a Sequitur node: " + parseErr.Error()},
-		}
+		reason := "the response is not from a Sequitur node: " + parseErr.Error()
+		return attemptOutcome{node: n, sent: begin, err: &Error{Code: Unknown, Key: r.key, Node: n.baseURL, Reason: reason}}
 	}
 	if !r.longPoll {
 		served := resp.status < http.StatusInternalServerError && resp.status != http.StatusTooManyRequests

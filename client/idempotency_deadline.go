@@ -128,7 +128,8 @@ type releasedStream struct {
 // releaseStreams releases the records of the idle streams. If that fails, they expire at the ends of their streams.
 func (s *Store) releaseStreams() {
 	now := s.clock.now()
-	streams := slices.DeleteFunc(s.streams.removeAll(), func(k *keyStream) bool { return k.deadline == 0 || k.end <= max(now, k.deadline) })
+	needsNoRelease := func(k *keyStream) bool { return k.deadline == 0 || k.end <= max(now, k.deadline) }
+	streams := slices.DeleteFunc(s.streams.removeAll(), needsNoRelease)
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
 	for batch := range slices.Chunk(streams, maxReleases) {

@@ -37,7 +37,8 @@ type readCall struct {
 func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
 	c.outcomes = make(chan attemptOutcome)
 	c.done = make(chan struct{})
-	switch c.hedgeDelay = c.store.nodes.hedgeDelay(); {
+	c.hedgeDelay = c.store.nodes.hedgeDelay()
+	switch {
 	case c.request.longPoll:
 		c.hedgeDelay = longPollHedgeDelay
 	case c.isLinearizable():
@@ -301,7 +302,7 @@ func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *
 		c.startRound()
 	case !o.isTransient() && c.lastResort != nil: // a linearizable read has lower limits
 		return c.finish(c.lastResort)
-	case !o.isTransient(), isUntrusted(o.err.Cause) && c.route.peek() == nil && len(c.inFlight) == 0 && c.lastResort == nil:
+	case !o.isTransient(), isUntrusted(o.err.Cause) && c.hasNoAlternative():
 		return c.finish(o)
 	default:
 		c.handleTransientFailure(ctx, o)
@@ -310,6 +311,11 @@ func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *
 		return c.finish(c.lastResort)
 	}
 	return nil, false, nil
+}
+
+// hasNoAlternative reports whether the round has no further node, no attempt is in flight, and there is no last resort.
+func (c *readCall) hasNoAlternative() bool {
+	return c.route.peek() == nil && len(c.inFlight) == 0 && c.lastResort == nil
 }
 
 // handleTransientFailure records a failed attempt. A read that only prefers a quorum becomes causal if there is none.
@@ -341,7 +347,8 @@ func (c *readCall) mayFindQuorum(ctx context.Context) (found bool) {
 
 // finish ends the call with the outcome o.
 func (c *readCall) finish(o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
-	if c.acceptToken(o); o.err != nil {
+	c.acceptToken(o)
+	if o.err != nil {
 		return o.response, true, o.finalError()
 	}
 	return o.response, true, nil

@@ -58,7 +58,8 @@ func (w *watchIteration) run(ctx context.Context) {
 		w.route.startRound(goal)
 		w.trusted = false
 		for n := w.route.next(); n != nil; n = w.route.next() {
-			if w.done || ctx.Err() != nil || !w.deadline.IsZero() && time.Now().After(w.deadline) {
+			expired := !w.deadline.IsZero() && time.Now().After(w.deadline)
+			if w.done || ctx.Err() != nil || expired {
 				return
 			}
 			if w.watchNode(ctx, n) {

@@ -23,7 +23,10 @@ type stallMonitor struct {
 // start calls report when a stall begins or ends, until ctx ends or stop has returned.
 func (m *stallMonitor) start(ctx context.Context, report func(*Error)) (stop func()) {
 	m.asOf = time.Now()
-	m.reason = Error{Code: Unavailable, Reason: "no event has arrived; a shard may be down, or only an unreachable node has a write of the session"}
+	m.reason = Error{
+		Code:   Unavailable,
+		Reason: "no event has arrived; a shard may be down, or only an unreachable node has a write of the session",
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {

@@ -88,7 +88,8 @@ func (w *watchIteration) requestFirstEvent(s *eventStream, path string) *Error {
 	a := &nodeResponse{status: response.StatusCode}
 	_ = json.NewDecoder(io.LimitReader(s, 64<<10)).Decode(a) // on failure, the status serves as the reason
 	if w.applied == 0 && w.scope.needsUpgrade(a) {
-		return &Error{Code: Invalid, Node: n.baseURL, Reason: "a watch of named keys needs release 0.7.0 on every node; complete the upgrade"}
+		const reason = "a watch of named keys needs release 0.7.0 on every node; complete the upgrade"
+		return &Error{Code: Invalid, Node: n.baseURL, Reason: reason}
 	}
 	code := a.errorCode(&request{method: http.MethodGet})
 	if code == codeDropMetadata {

@@ -32,9 +32,10 @@ func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 	c.id = r.id
 	c.needsStream = c.generatesKey()
 	resp, err := c.tryNodes(ctx)
+	mayReuseStream := err == nil || ctx.Err() == nil && !errors.Is(err, Invalid) // Invalid may be a rejection of the key
 	if errors.Is(err, Unknown) {
 		r.unresolvedID = c.id
-	} else if c.stream != nil && (err == nil || ctx.Err() == nil && !errors.Is(err, Invalid)) { // the cluster may have rejected the key
+	} else if c.stream != nil && mayReuseStream {
 		c.store.streams.put(c.stream)
 	}
 	if r.committed != nil {
@@ -131,22 +132,10 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 		return attemptOutcome{node: n, sent: time.Now(), err: noResponseError(ctx, n, r.key, err)}
 	}
 	attempt.upload = s.uploads.allowance(ctx, len(r.body))
-	headers := make([][2]string, 0, 4)
 	if !c.maybeApplied || c.cluster == "" {
 		c.cluster = s.identity.current()
 	}
-	if c.cluster != "" {
-		headers = append(headers, [2]string{clusterHeader, c.cluster})
-	}
-	if attempt.probe {
-		headers = append(headers, [2]string{"If-Match", etagOf(nil)})
-	} else if r.condition[0] != "" {
-		headers = append(headers, r.condition)
-	}
-	if attempt.id != "" {
-		headers = append(headers, [2]string{idempotencyKeyHeader, attempt.id})
-		headers = c.appendDeadline(headers, attempt.upload)
-	}
+	headers := c.appendHeaders(make([][2]string, 0, 4), r, &attempt)
 	begin := time.Now()
 	wait := policy.Wait{At: &n.Endpoint, Since: begin.Add(attempt.upload)} // an earlier probe would queue behind the body
 	wait.Keyed = attempt.id != ""
@@ -161,6 +150,23 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	o.writeAttempt = attempt
 	c.leftSlow = c.leftSlow || errors.Is(context.Cause(ctx), errSlowNode)
 	return o
+}
+
+// appendHeaders appends the headers of an attempt to send r: its cluster, condition, idempotency key and deadline.
+func (c *writeCall) appendHeaders(headers [][2]string, r *request, attempt *writeAttempt) [][2]string {
+	if c.cluster != "" {
+		headers = append(headers, [2]string{clusterHeader, c.cluster})
+	}
+	if attempt.probe {
+		headers = append(headers, [2]string{"If-Match", etagOf(nil)})
+	} else if r.condition[0] != "" {
+		headers = append(headers, r.condition)
+	}
+	if attempt.id != "" {
+		headers = append(headers, [2]string{idempotencyKeyHeader, attempt.id})
+		headers = c.appendDeadline(headers, attempt.upload)
+	}
+	return headers
 }
 
 // awaitStatus fetches the status of n for as long as the policy waits for it. abort cancels ctx.
@@ -233,7 +239,8 @@ func (c *writeCall) mayFallBack() bool {
 func (c *writeCall) recordPlainAttempt(o *attemptOutcome) {
 	applied := o.err == nil || o.err.Code == TookEffect || o.err.Code == Unknown
 	if applied && !o.command && (o.response == nil || !o.response.Committed) {
-		c.maybePlain, c.degraded = true, c.degraded || c.quorum == quorumPreferred && (c.fellBack || !c.staysInRegion())
+		c.maybePlain = true
+		c.degraded = c.degraded || c.quorum == quorumPreferred && (c.fellBack || !c.staysInRegion())
 	}
 }
 

@@ -120,7 +120,8 @@ export class Identity {
     }
     const soleOwnAddress = this.configured.length === 1 && this.#usesOwnAddresses();
     const everywhere = tookAll && (tookName || this.configured.length > 1); // a balancer's response shows too little
-    return (tookName || (tookAll && !soleOwnAddress)) && !this.#isMinority(next, everywhere) ? next : "";
+    const tookOver = tookName || (tookAll && !soleOwnAddress);
+    return tookOver && !this.#isMinority(next, everywhere) ? next : "";
   }
 
   /**

@@ -200,9 +200,12 @@ export class Nodes {
     this.#lastDiscovery = Infinity;
     const done = this.#runDiscovery().finally(() => {
       this.#lastDiscovery = now();
-      this.#discovery = this.#multiRegion = undefined;
+      this.#discovery = undefined;
+      this.#multiRegion = undefined;
     });
-    const wait = age === Infinity ? Infinity : age > DISCOVERY_STALE ? REDISCOVERY_WAIT : 0;
+    let wait = 0;
+    if (age === Infinity) wait = Infinity; // the first discovery
+    else if (age > DISCOVERY_STALE) wait = REDISCOVERY_WAIT;
     this.#discovery = { done, awaitedUntil: now() + wait };
   }
 
