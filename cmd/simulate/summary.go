@@ -15,9 +15,21 @@ import (
 
 // tiers describes the kinds of runs. Each run counts itself in the tally row "tier NAME".
 var tiers = []struct{ name, faults, checks string }{
-	{"safety", "with faults that the store is built to tolerate", "every guarantee must hold throughout, and afterwards all replicas must agree"},
-	{"service", "in which a minority of the nodes may stay broken", "the other nodes must serve requests in time"},
-	{"disaster", "with lost majorities or lying disks", "after the remedy in the manual, the cluster must serve again"},
+	{
+		name:   "safety",
+		faults: "with faults that the store is built to tolerate",
+		checks: "every guarantee must hold throughout, and afterwards all replicas must agree",
+	},
+	{
+		name:   "service",
+		faults: "in which a minority of the nodes may stay broken",
+		checks: "the other nodes must serve requests in time",
+	},
+	{
+		name:   "disaster",
+		faults: "with lost majorities or lying disks",
+		checks: "after the remedy in the manual, the cluster must serve again",
+	},
 }
 
 // sweepStats sums the statistics of the simulated store, such as operations and faults, over the runs of many seeds.
@@ -58,7 +70,8 @@ func (f *sweepStats) Summary() string {
 	if sizes := slices.Sorted(maps.Values(f.nodes)); len(sizes) > 0 {
 		line("clusters", "%s, in %s", formatNodeRange(sizes[0], sizes[len(sizes)-1]), words.Counted(len(sizes), "configuration"))
 	}
-	line("operations", "%s sent by clients, %s of them during a fault", words.Grouped(f.Operations), formatPercent(f.Overlapping, f.Operations))
+	line("operations", "%s sent by clients, %s of them during a fault",
+		words.Grouped(f.Operations), formatPercent(f.Overlapping, f.Operations))
 	line("faults", "%s injected, of %s", words.Grouped(f.Faults), words.Counted(len(f.faultKinds), "kind"))
 	line("checked", "the clients' responses and the nodes' state, against the rules that \"simulate rules\" lists")
 	for _, tier := range tiers {
@@ -92,15 +105,19 @@ func (f *sweepStats) Lines() string {
 			share(s.Waited), share(s.Proxied), share(s.Forwarded))
 	}
 	if s.MustSucceed > 0 {
-		fmt.Fprintf(b, "  liveness     %s of %s mixed operations had to succeed\n", formatPercent(s.MustSucceed, s.Mixed), words.Grouped(s.Mixed))
+		fmt.Fprintf(b, "  liveness     %s of %s mixed operations had to succeed\n",
+			formatPercent(s.MustSucceed, s.Mixed), words.Grouped(s.Mixed))
 	}
 	if s.Admin > 0 {
 		share := func(n uint64) string { return formatPercent(n, s.Admin) }
-		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined by consensus, %s rejected before consensus, %s unknown or unfinished (%s more were not sent)\n",
-			words.Grouped(s.Admin), share(s.AdminDone), share(s.AdminDeclined), share(s.AdminRefused), share(s.AdminUnknown), words.Grouped(s.AdminWithheld))
+		fmt.Fprintf(b, "  admin        %s requests: %s succeeded, %s declined by consensus, "+
+			"%s rejected before consensus, %s unknown or unfinished (%s more were not sent)\n",
+			words.Grouped(s.Admin), share(s.AdminDone), share(s.AdminDeclined),
+			share(s.AdminRefused), share(s.AdminUnknown), words.Grouped(s.AdminWithheld))
 	}
 	if s.Lost > 0 {
-		fmt.Fprintf(b, "  writes       %s, of which %s were not checked because faults destroyed all their copies\n", words.Grouped(s.Writes), words.Grouped(s.Lost))
+		fmt.Fprintf(b, "  writes       %s, of which %s were not checked because faults destroyed all their copies\n",
+			words.Grouped(s.Writes), words.Grouped(s.Lost))
 	}
 	fmt.Fprintf(b, "  faults       %s injected, overlapping %s of the operations (%s more had no effect)\n",
 		words.Grouped(s.Faults), share(s.Overlapping), words.Grouped(s.Idle))

@@ -73,7 +73,8 @@ func (s Storm) partitions(draw *netsim.Stream) (schedule netsim.Schedule) {
 		case pause:
 			f = netsim.Fault{Kind: netsim.Pause, Nodes: PickNode(draw, s.Targets)}
 		}
-		f.At, f.For = at, between(draw, s.Timeout/2, 2*s.Timeout)
+		f.At = at
+		f.For = between(draw, s.Timeout/2, 2*s.Timeout)
 		at += f.For
 		schedule = append(schedule, f)
 	}
@@ -87,7 +88,8 @@ func (s Storm) flappingLinks(draw *netsim.Stream) (schedule netsim.Schedule) {
 	for range min(2*maxRepeats, int((s.End-s.Begin)/pace)*(s.Targets.Len()-1)) {
 		from := PickNode(draw, s.Targets)
 		f := netsim.Fault{Kind: kind, Nodes: from, Peers: PickNode(draw, s.Targets&^from)}
-		f.At, f.For = between(draw, s.Begin, s.End), between(draw, pace/2+1, 2*pace)
+		f.At = between(draw, s.Begin, s.End)
+		f.For = between(draw, pace/2+1, 2*pace)
 		schedule = append(schedule, f)
 	}
 	return schedule
@@ -119,11 +121,16 @@ func (s Storm) BurstFaults(draw *netsim.Stream, end netsim.Time) (schedule netsi
 		if f.Kind == netsim.Block || f.Kind == netsim.Isolate {
 			f.Peers = PickNode(draw, s.Targets&^f.Nodes)
 		}
-		f.At = s.Begin + s.Round*netsim.Time(draw.Below(uint64((end-s.Begin)/s.Round))) + draw.Between(0, 40*milli)
+		f.At = s.pickBurst(draw, end) + draw.Between(0, 40*milli)
 		f.For = min(draw.Between(20*milli, 3*s.Round), s.End-f.At)
 		schedule = append(schedule, f)
 	}
 	return schedule
+}
+
+// pickBurst returns the time of a random burst of requests before end.
+func (s Storm) pickBurst(draw *netsim.Stream, end netsim.Time) netsim.Time {
+	return s.Begin + s.Round*netsim.Time(draw.Below(uint64((end-s.Begin)/s.Round)))
 }
 
 func (s Storm) burstFaultsThroughout(draw *netsim.Stream) (schedule netsim.Schedule) {
@@ -140,7 +147,7 @@ func (s Storm) burstFaultsThroughout(draw *netsim.Stream) (schedule netsim.Sched
 func (s Storm) powerCuts(draw *netsim.Stream) (schedule netsim.Schedule) {
 	for range 1 + draw.Below(6) {
 		f := netsim.Fault{Kind: pick(draw, netsim.Crash, netsim.Tear), Nodes: s.Targets, For: Spread(draw, milli, 9)}
-		f.At = s.Begin + s.Round*netsim.Time(draw.Below(uint64((s.End-s.Begin)/s.Round))) + Spread(draw, 2*milli, 6)
+		f.At = s.pickBurst(draw, s.End) + Spread(draw, 2*milli, 6)
 		schedule = append(schedule, f)
 	}
 	return schedule

@@ -145,7 +145,8 @@ func (c *Case) widenFaults(draw *netsim.Stream, room leeway) {
 		if isWeather && f.When.Probe == "" && draw.Below(4) > 0 {
 			f.Nodes = room.targets
 			f.Peers = room.targets
-			f.At, f.For = room.move(f.At, -f.At/2, c.ChaosEnd), c.ChaosEnd
+			f.At = room.move(f.At, -f.At/2, c.ChaosEnd)
+			f.For = c.ChaosEnd
 			f.Amount = max(f.Amount, min(f.Amount<<draw.Below(3), c.longestDelay()))
 		} else if draw.Below(2) == 0 {
 			f.For = min(f.For<<draw.Below(4), c.ChaosEnd)

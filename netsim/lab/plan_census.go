@@ -84,7 +84,12 @@ func (s *planSystem[M]) classesSent(c *Case) (sent map[sentClass]netsim.Time, ok
 	watched := s.unchecked()
 	watched.Monitor = func(*netsim.Stream) Monitor[M] {
 		return Monitor[M]{Sent: func(e netsim.Envelope[M]) error {
-			sent[sentClass{classOf(e.Message), int(e.From) >= s.cast.Nodes, int(e.To) >= s.cast.Nodes}] = e.At
+			class := sentClass{
+				class:      classOf(e.Message),
+				fromClient: int(e.From) >= s.cast.Nodes,
+				toClient:   int(e.To) >= s.cast.Nodes,
+			}
+			sent[class] = e.At
 			return nil
 		}}
 	}

@@ -132,16 +132,7 @@ func (s *planSystem[M]) crowdOperations(draw *netsim.Stream, operations []Operat
 	burst := 1 << draw.Below(3)
 	within := storm.Spread(draw, 2*netsim.Millisecond, 8)
 	round = max(1, (end-s.Begins)/netsim.Time(max(1, (crowded+burst-1)/burst)))
-	timeout := s.Clients.Patience
-	if s.variesPatience {
-		// Impatient clients keep up the pace of a short storm. Patient ones get the responses that come after a failover.
-		choices := []netsim.Time{timeout / 4, timeout, timeout, timeout * 2, timeout * 4, timeout * 8}
-		if isShort {
-			choices = []netsim.Time{timeout / 8, timeout / 8, timeout / 4, timeout / 2, timeout, timeout * 4}
-		}
-		longest := max(timeout, (s.Ends-s.phases().Settled)*2/3) // so that each call ends within the run
-		timeout = min(choices[draw.Below(uint64(len(choices)))], longest)
-	}
+	timeout := s.drawTimeout(draw, isShort)
 	for i := range operations {
 		switch o := &operations[i]; {
 		case o.Number < crowded:
@@ -153,6 +144,21 @@ func (s *planSystem[M]) crowdOperations(draw *netsim.Stream, operations []Operat
 		}
 	}
 	return round
+}
+
+// drawTimeout returns the timeout of the operations in a storm. Impatient clients keep up the pace of a short storm.
+// Patient ones get the responses that come after a failover.
+func (s *planSystem[M]) drawTimeout(draw *netsim.Stream, isShort bool) netsim.Time {
+	timeout := s.Clients.Patience
+	if !s.variesPatience {
+		return timeout
+	}
+	choices := []netsim.Time{timeout / 4, timeout, timeout, timeout * 2, timeout * 4, timeout * 8}
+	if isShort {
+		choices = []netsim.Time{timeout / 8, timeout / 8, timeout / 4, timeout / 2, timeout, timeout * 4}
+	}
+	longest := max(timeout, (s.Ends-s.phases().Settled)*2/3) // so that each call ends within the run
+	return min(choices[draw.Below(uint64(len(choices)))], longest)
 }
 
 func (s *planSystem[M]) generateOperations(seed netsim.Seed) []Operation {

@@ -38,7 +38,8 @@ func (p *planRun[M]) observeForTrace(also func(names []string) func(netsim.Obser
 // failureTrace describes the faults, probes, node activity and client calls in time order.
 func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []TraceEntry) {
 	for i := range r.Faults {
-		if f := &r.Faults[i]; f.Touched > 0 && f.Effect.Kind != netsim.Interrupt { // the program reports interruptions itself, with their location
+		// The program reports interruptions itself, with their location.
+		if f := &r.Faults[i]; f.Touched > 0 && f.Effect.Kind != netsim.Interrupt {
 			entries = append(entries, TraceEntry{At: f.Effect.At, Text: DescribeFault(f, p.namesWithGuests())})
 		}
 	}
@@ -56,23 +57,7 @@ func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Trac
 		}
 	}
 	for _, call := range p.history(w).Calls {
-		s := TraceEntry{
-			At:   call.Invoked,
-			Text: fmt.Sprintf("%s sends to %s: %s", p.cast.Clients[call.Client], call.SentTo, p.Describe(call.Request.(M))),
-		}
-		s.Call = &TraceCall{Client: call.Client, Operation: call.Operation, Invoked: call.Invoked, Returned: call.Returned}
-		if call.Answer != nil {
-			s.Text += "; response"
-			if call.Node != call.SentTo {
-				s.Text += " from " + call.Node
-			}
-			s.Text += ": " + p.Describe(call.Answer.(M))
-			if call.Outcome != Succeeded {
-				s.Text += " (" + call.Outcome.String() + ")"
-			}
-		} else {
-			s.Text += "; no response"
-		}
+		s := p.traceEntryOf(&call)
 		if call.Operation == culprit {
 			s.At = call.Returned
 			s.Mark = wrong
@@ -95,6 +80,28 @@ func (p *planRun[M]) failureTrace(w *netsim.World[M], r *Result) (entries []Trac
 		entries = append(entries, TraceEntry{At: cmp.Or(r.Failure.At, w.Now()), Text: first, Mark: wrong})
 	}
 	return entries
+}
+
+// traceEntryOf describes a call and its response.
+func (p *planRun[M]) traceEntryOf(call *Call) TraceEntry {
+	s := TraceEntry{
+		At:   call.Invoked,
+		Text: fmt.Sprintf("%s sends to %s: %s", p.cast.Clients[call.Client], call.SentTo, p.Describe(call.Request.(M))),
+	}
+	s.Call = &TraceCall{Client: call.Client, Operation: call.Operation, Invoked: call.Invoked, Returned: call.Returned}
+	if call.Answer != nil {
+		s.Text += "; response"
+		if call.Node != call.SentTo {
+			s.Text += " from " + call.Node
+		}
+		s.Text += ": " + p.Describe(call.Answer.(M))
+		if call.Outcome != Succeeded {
+			s.Text += " (" + call.Outcome.String() + ")"
+		}
+	} else {
+		s.Text += "; no response"
+	}
+	return s
 }
 
 // namesWithGuests returns the names of the nodes that a fault can name, each with the nodes that share its faults.

@@ -75,11 +75,16 @@ func search(c bug.Case) (*lab.Capsule, error) {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	began := time.Now()
-	swept := lab.Sweep(ctx, system, lab.SweepOptions{First: *first, Last: *first + *seeds - 1, Workers: *workers, Each: func(r *lab.Result) {
-		if counts(*r) {
-			stop()
-		}
-	}})
+	swept := lab.Sweep(ctx, system, lab.SweepOptions{
+		First:   *first,
+		Last:    *first + *seeds - 1,
+		Workers: *workers,
+		Each: func(r *lab.Result) {
+			if counts(*r) {
+				stop()
+			}
+		},
+	})
 	seconds := time.Since(began).Seconds()
 	i := slices.IndexFunc(swept.Failures, counts)
 	if i < 0 {
@@ -91,7 +96,8 @@ func search(c bug.Case) (*lab.Capsule, error) {
 	if err != nil {
 		return nil, err
 	}
-	fmt.Printf("%-36s %7d %8.1f %7d %9d\n", c.Name, failure.Seed-*first+1, seconds, len(shrunk.Capsule.Faults), len(shrunk.Capsule.Operations))
+	fmt.Printf("%-36s %7d %8.1f %7d %9d\n",
+		c.Name, failure.Seed-*first+1, seconds, len(shrunk.Capsule.Faults), len(shrunk.Capsule.Operations))
 	if *traces || *correct {
 		fmt.Println("  " + shrunk.Result.Failure.Headline())
 		for _, entry := range shrunk.Result.Story {
