@@ -36,6 +36,22 @@ func (c *cluster) readParts(name string, l wire.Listing) (sizes []int, r core.Re
 	return sizes, r
 }
 
+// readNextPart sends the query l for shard 1 to a node, which must respond at once. It adds the keys of the part to keys,
+// advances l.After, and reports whether the part is the last.
+func (c *cluster) readNextPart(name string, l *wire.Listing, keys map[string]bool) (last bool) {
+	c.t.Helper()
+	id := c.do(name, core.Request{Op: wire.OpList, Shard: 1, Value: wire.AppendListing(nil, l)})
+	part, err := wire.ReadPart(c.replies[id].Value)
+	if err != nil {
+		c.t.Fatalf("part after %q: %v, %v", l.After, c.replies[id].Status, err)
+	}
+	for e, ok := part.Next(); ok; e, ok = part.Next() {
+		keys[string(e.Key)] = true
+	}
+	l.After = part.Up
+	return part.Last
+}
+
 func (c *cluster) putMany(keys int, ttl uint32) {
 	for i := range keys {
 		c.do("n1", core.Request{Op: wire.OpPut, Key: fmt.Sprint("key", i), Value: []byte("1"), TTL: ttl})
@@ -86,16 +102,7 @@ func TestExpiredKeyIsWrittenBetweenParts(t *testing.T) {
 			if parts == writeAfter {
 				c.putMany(keys, 0)
 			}
-			id := c.do("n1", core.Request{Op: wire.OpList, Shard: 1, Value: wire.AppendListing(nil, &l)})
-			part, err := wire.ReadPart(c.replies[id].Value)
-			if err != nil {
-				t.Fatalf("part %d: %v, %v", parts, c.replies[id].Status, err)
-			}
-			for e, ok := part.Next(); ok; e, ok = part.Next() {
-				reported[string(e.Key)] = true
-			}
-			l.After = part.Up
-			last = part.Last
+			last = c.readNextPart("n1", &l, reported)
 		}
 		if len(reported) != 2*keys {
 			t.Errorf("with writes after part %d, the watcher gets %d keys, want %d", writeAfter, len(reported), 2*keys)
@@ -120,16 +127,7 @@ func TestOtherKeysAreWrittenBetweenParts(t *testing.T) {
 		if parts == 1 {
 			c.putMany(1000, 0)
 		}
-		id := c.do("n1", core.Request{Op: wire.OpList, Shard: 1, Value: wire.AppendListing(nil, &l)})
-		part, err := wire.ReadPart(c.replies[id].Value)
-		if err != nil {
-			t.Fatalf("part %d: %v, %v", parts, c.replies[id].Status, err)
-		}
-		for e, ok := part.Next(); ok; e, ok = part.Next() {
-			reported[string(e.Key)] = true
-		}
-		l.After = part.Up
-		last = part.Last
+		last = c.readNextPart("n1", &l, reported)
 	}
 	if len(reported) != own || parts < 2 || parts > 4 {
 		t.Errorf("the watcher gets %d keys in %d parts, want %d in 2 to 4", len(reported), parts, own)
