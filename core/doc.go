@@ -59,7 +59,7 @@
 //	rare_branches.go        the hook with which the simulator forces rare actions
 //	journal.go              collecting the disk records of a step
 //	record_cold.go          the forms of a record whose value stays on disk, or is lost
-//	record_redact.go          removing values from the records and inputs of a recording
+//	record_redact.go        removing values from the records and inputs of a recording
 //	record_lost.go          reading lost records without a machine
 //	record_scan.go          recreating disk records, to repair a damaged disk
 //	record_format.go        the kinds and format numbers of disk records
@@ -103,6 +103,7 @@
 //	late_write_rejection.go  recognizing forwarded writes that arrive late
 //	listing.go               one shard's keys for a page
 //	listing_intents.go       the intents on these keys, and their decisions
+//	listing_gaps.go          whether keys may be missing, because writes were dropped for lack of space
 //	watch.go                 its changes for watchers
 //	watch_scan.go            finding these changes
 //	watch_wait.go            watch queries that wait for a change

@@ -13,7 +13,8 @@
 //	condition.go          the condition of a write
 //	atomic_write.go       idempotent writes, transactions, counters, sets and leases; their outcome
 //	stream_release.go     releasing the records of idempotency streams
-//	listing.go            queries for keys or recent writes, and the parts that are returned
+//	listing.go            queries for keys or recent writes
+//	listing_part.go       the parts that are returned for them
 //	key_filter.go         the keys and prefixes that such a query selects
 //	durability.go         the durability report
 //	notice.go             a node's clocks, shutdown and release
