@@ -148,8 +148,9 @@ func (cs *clusterSeeker) missingVolume() (p Problem, ok bool) {
 			"or add a running member to VIEW. To bootstrap a new cluster, restart without EXPECT_CLUSTER",
 			cs.identity.Address, cs.config.ExpectedCluster)
 		if cs.unexpected != 0 {
-			text = fmt.Sprintf("%s has no data, and has found only cluster %016x, but EXPECT_CLUSTER is %016x. Correct that setting or VIEW, "+
-				"or start the nodes with their volumes", cs.identity.Address, uint64(cs.unexpected), cs.config.ExpectedCluster)
+			text = fmt.Sprintf("%s has no data, and has found only cluster %016x, but EXPECT_CLUSTER is %016x. "+
+				"Correct that setting or VIEW, or start the nodes with their volumes",
+				cs.identity.Address, uint64(cs.unexpected), cs.config.ExpectedCluster)
 		}
 		return Problem{Kind: ProblemVolumeMissing, Member: cs.identity.Address, Text: text}, cs.mono-cs.startedAt >= cs.config.SuspectAfter
 	}

@@ -72,8 +72,8 @@ func (c *clockTracker) observeTimestamp(t hlc.Time, author view.IncarnationID) {
 // alarmIfHybridClockAhead raises an alarm, once, when the hybrid clock is far ahead of the wall clock.
 func (c *clockTracker) alarmIfHybridClockAhead() {
 	lead := c.hybridClockLead()
-	if wasReported := c.leadReported; lead < maxClockLead || wasReported {
-		c.leadReported = wasReported && lead >= maxClockLead/2
+	if lead < maxClockLead || c.leadReported {
+		c.leadReported = c.leadReported && lead >= maxClockLead/2
 		return
 	}
 	c.leadReported = true

@@ -33,7 +33,8 @@ func (cs *clusterSeeker) validateRestoredState() error {
 		return fmt.Errorf("%w: they belong to %s in cluster %016x, but this node is %s; give it its own data directory, or start it at that address",
 			ErrRecords, cs.recordedAddress(), uint64(cs.restored.Cluster), cs.config.Address)
 	case cs.restored != nil && !cs.config.allowsCluster(cs.restored.Cluster):
-		return fmt.Errorf("%w: they belong to cluster %016x, but EXPECT_CLUSTER is %016x; correct that setting, or start this node with its own volume",
+		return fmt.Errorf("%w: they belong to cluster %016x, but EXPECT_CLUSTER is %016x; "+
+			"correct that setting, or start this node with its own volume",
 			ErrRecords, uint64(cs.restored.Cluster), cs.config.ExpectedCluster)
 	case cs.restored == nil && cs.isQuarantined():
 		return fmt.Errorf("%w: the configuration record is missing", ErrDamaged)

@@ -150,7 +150,8 @@ type volumeSurvey struct {
 
 // obstacle returns the reason why the incarnation former may not be replaced, if there is one.
 func (s volumeSurvey) obstacle(former view.IncarnationID, config *Config) (p Problem, ok bool) {
-	log := logNeeding(s.Configuration, former, func(id view.IncarnationID) bool { return s.stateOf(s.MemberOf(id)) == volumePresent })
+	hasData := func(id view.IncarnationID) bool { return s.stateOf(s.MemberOf(id)) == volumePresent }
+	log := logNeeding(s.Configuration, former, hasData)
 	if log == nil || config.acceptsLossOf(former) {
 		return Problem{}, false
 	}

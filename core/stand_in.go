@@ -38,7 +38,11 @@ func (fd *failureDetector) markDisplacedMembersDown(old *view.Configuration) {
 	for _, i := range fd.others {
 		isDisplaced := fd.addressOf(i) == fd.identity.Address
 		if fd.configuration.HasStandIn(i) && !isDisplaced {
-			isDisplaced = old == nil && fd.isStandIn() || old != nil && old.MemberOf(fd.incarnationOf(i+1)) < 0
+			if old == nil {
+				isDisplaced = fd.isStandIn()
+			} else {
+				isDisplaced = old.MemberOf(fd.incarnationOf(i+1)) < 0
+			}
 		}
 		if isDisplaced && fd.detector.MarkDown(i) {
 			fd.stopWaitingFor(i)

@@ -33,8 +33,12 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 	}
 	scale := l.scaleOfChanges(c, q)
 	a := watchResponseBuilder{
-		limit: scale * l.config.ChunkBytes, q: q, configuration: l.configuration, now: now, context: causal.Context{Vector: l.spare[:0]},
-		values: l.partValuesFor(q),
+		limit:         scale * l.config.ChunkBytes,
+		q:             q,
+		configuration: l.configuration,
+		now:           now,
+		context:       causal.Context{Vector: l.spare[:0]},
+		values:        l.partValuesFor(q),
 	}
 	a.context.Clock = l.clock.Highest() // the watcher's position also covers writes of other keys, and those that lost a conflict
 	if since.Epoch == 0 {               // any absent key may be a dropped tombstone

@@ -166,7 +166,8 @@ func (l *keyLister) addSelectedKeys(a *watchResponseBuilder, s scanCursor, limit
 			for last := false; !last; {
 				before := s.key
 				s.key, last = l.store.ListRange(slots, store.Range{Prefix: key, After: before, End: a.q.End}, examine)
-				if isSorting := s.key == before && !last; isSorting || !hasRoom {
+				isSorting := s.key == before && !last
+				if isSorting || !hasRoom {
 					return s
 				}
 			}

@@ -21,8 +21,12 @@ func (m *Machine) reset(e nodeEnv, position Position) {
 	m.cold = coldValues{state: &m.replicaState, counters: &m.counters}
 	keys := store.New()
 	m.replicaState = replicaState{
-		nodeEnv: env, journal: &m.journal, placement: &m.placement, store: keys, values: m.cold.newLoader(&m.config, keys, oldLoader),
-		pacer: backgroundPacer{journal: &m.journal},
+		nodeEnv:   env,
+		journal:   &m.journal,
+		placement: &m.placement,
+		store:     keys,
+		values:    m.cold.newLoader(&m.config, keys, oldLoader),
+		pacer:     backgroundPacer{journal: &m.journal},
 	}
 	m.store.SetLimits(m.config.Limits.storeLimits())
 	m.waiting = newWaitingCalls(m.values)
@@ -45,8 +49,11 @@ func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfe
 	m.clocks = clockTracker{replicaState: state}
 	m.expiry = expiryClock{replicaState: state, clocks: &m.clocks}
 	m.imports = backupImporter{
-		nodeEnv: env, journal: journal, placement: placement, pacer: &m.pacer,
-		flow: importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)},
+		nodeEnv:   env,
+		journal:   journal,
+		placement: placement,
+		pacer:     &m.pacer,
+		flow:      importFlow{nodeEnv: env, inFlight: &m.waiting.imports, samples: make(map[RequestID]importSample)},
 	}
 	m.collector = tombstoneCollector{replicaState: state, imports: &m.imports, logs: m.logs, verifier: passes}
 	m.expirer = keyExpirer{replicaState: state, collector: &m.collector, expiry: &m.expiry}
@@ -56,7 +63,12 @@ func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfe
 	m.transfers = transferManager{replicaState: state, collector: &m.collector, receiver: receiver, loads: peerLoads{node: state}}
 	m.lag = lagTracker{replicaState: state}
 	m.catchUp = catchUpTracker{
-		nodeEnv: env, placement: placement, replicaState: state, clocks: &m.clocks, transfers: &m.transfers, collector: &m.collector,
+		nodeEnv:      env,
+		placement:    placement,
+		replicaState: state,
+		clocks:       &m.clocks,
+		transfers:    &m.transfers,
+		collector:    &m.collector,
 	}
 	m.replacer = memberReplacer{placement: placement, raft: &m.raft, lag: &m.lag}
 	m.discovery = peerDiscovery{nodeEnv: env, journal: journal, placement: placement}
@@ -80,13 +92,26 @@ func (m *Machine) connectReplica(passes *antientropy.Verifier, receiver *transfe
 	m.counters = requestNumberAllocator{journal: journal}
 	m.dedup = forwardDeduplicator{journal: journal}
 	m.administration = adminHandler{
-		nodeEnv: env, journal: journal, placement: placement, raft: &m.raft, transfers: &m.transfers, counters: &m.counters,
-		replacer: &m.replacer, collector: &m.collector,
+		nodeEnv:   env,
+		journal:   journal,
+		placement: placement,
+		raft:      &m.raft,
+		transfers: &m.transfers,
+		counters:  &m.counters,
+		replacer:  &m.replacer,
+		collector: &m.collector,
 	}
 	m.obstacles = commandObstacles{placement: placement, logs: m.logs, raft: &m.raft}
 	m.notices = noticeExchange{
-		placement: placement, passes: passes, raft: &m.raft, clocks: &m.clocks, counters: &m.counters, dedup: &m.dedup, waiting: &m.waiting,
-		catchUp: &m.catchUp, obstacles: &m.obstacles,
+		placement: placement,
+		passes:    passes,
+		raft:      &m.raft,
+		clocks:    &m.clocks,
+		counters:  &m.counters,
+		dedup:     &m.dedup,
+		waiting:   &m.waiting,
+		catchUp:   &m.catchUp,
+		obstacles: &m.obstacles,
 	}
 	m.readiness = readinessTracker{nodeEnv: env, placement: placement, clocks: &m.clocks, catchUp: &m.catchUp, obstacles: &m.obstacles}
 }
@@ -122,12 +147,25 @@ func (m *Machine) connectCalls() {
 		responder:    &m.responder,
 	}
 	m.executor = plainExecutor{
-		nodeEnv: env, placement: placement, replicaState: state, evaluator: &m.evaluator, confirmer: &m.confirmer, collector: &m.collector,
-		expirer: &m.expirer, writer: &m.writer, catchUp: &m.catchUp, responder: &m.responder, obstacles: &m.obstacles,
+		nodeEnv:      env,
+		placement:    placement,
+		replicaState: state,
+		evaluator:    &m.evaluator,
+		confirmer:    &m.confirmer,
+		collector:    &m.collector,
+		expirer:      &m.expirer,
+		writer:       &m.writer,
+		catchUp:      &m.catchUp,
+		responder:    &m.responder,
+		obstacles:    &m.obstacles,
 	}
 	m.contests = contests{
-		nodeEnv: env, commands: &m.commands, waiting: &m.waiting, confirmer: &m.confirmer, reroute: m.router.routeCall,
-		byKey: make(map[string]*contest),
+		nodeEnv:   env,
+		commands:  &m.commands,
+		waiting:   &m.waiting,
+		confirmer: &m.confirmer,
+		reroute:   m.router.routeCall,
+		byKey:     make(map[string]*contest),
 	}
 	m.leases = leaseQueues{
 		replicaState: state,
@@ -137,11 +175,27 @@ func (m *Machine) connectCalls() {
 		byKey:        make(map[string]*leaseQueue),
 	}
 	m.commands = commandQueue{
-		replicaState: state, waiting: &m.waiting, catchUp: &m.catchUp, responder: &m.responder, obstacles: &m.obstacles, logs: m.logs,
-		clocks: &m.clocks, contests: &m.contests, leases: &m.leases, dedup: &m.dedup, evaluator: &m.evaluator, transfers: &m.transfers,
-		recoverer: &m.recoverer, reroute: m.router.routeCall, onCommit: m.replication.resumeAfterCommit, queued: &m.waiting.deciding,
-		holds: readHolds{nodeEnv: env}, awaited: awaitedKeys{}, reserved: reservedKeys{},
-		lister: &m.lister, notices: &m.notices,
+		replicaState: state,
+		waiting:      &m.waiting,
+		catchUp:      &m.catchUp,
+		responder:    &m.responder,
+		obstacles:    &m.obstacles,
+		logs:         m.logs,
+		clocks:       &m.clocks,
+		contests:     &m.contests,
+		leases:       &m.leases,
+		dedup:        &m.dedup,
+		evaluator:    &m.evaluator,
+		transfers:    &m.transfers,
+		recoverer:    &m.recoverer,
+		reroute:      m.router.routeCall,
+		onCommit:     m.replication.resumeAfterCommit,
+		queued:       &m.waiting.deciding,
+		holds:        readHolds{nodeEnv: env},
+		awaited:      awaitedKeys{},
+		reserved:     reservedKeys{},
+		lister:       &m.lister,
+		notices:      &m.notices,
 	}
 	m.changer = writeCoordinator{taskDriver: &m.driver, responder: &m.responder, running: make(map[RequestID]*drivenTask)}
 	m.recoverer = recoverer{replicaState: state, driver: &m.driver, open: make(map[string]openRecord), running: make(map[string]bool)}
@@ -174,8 +228,14 @@ func (m *Machine) connectObservers(passes *antientropy.Verifier, receiver *trans
 	placement := &m.placement
 	state := &m.replicaState
 	m.replication = streamReceiver{
-		nodeEnv: env, placement: placement, replicaState: state, clocks: &m.clocks, transfers: &m.transfers, collector: &m.collector,
-		losses: &m.losses, router: &m.router,
+		nodeEnv:      env,
+		placement:    placement,
+		replicaState: state,
+		clocks:       &m.clocks,
+		transfers:    &m.transfers,
+		collector:    &m.collector,
+		losses:       &m.losses,
+		router:       &m.router,
 	}
 	m.failures = failureDetector{
 		nodeEnv:   env,
@@ -188,8 +248,14 @@ func (m *Machine) connectObservers(passes *antientropy.Verifier, receiver *trans
 		announcer: &m.announcer,
 	}
 	m.verifier = replicaVerifier{
-		replicaState: state, collector: &m.collector, lister: &m.lister, lag: &m.lag, receiver: receiver, passes: passes,
-		loads: peerLoads{node: state}, ties: peerLoads{node: state},
+		replicaState: state,
+		collector:    &m.collector,
+		lister:       &m.lister,
+		lag:          &m.lag,
+		receiver:     receiver,
+		passes:       passes,
+		loads:        peerLoads{node: state},
+		ties:         peerLoads{node: state},
 	}
 	m.problems = problemTracker{
 		placement: placement,

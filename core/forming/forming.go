@@ -202,7 +202,8 @@ func (f *Bootstrapper) VoteUpTo(limit release.Number) (proposal view.BootstrapPr
 	}
 	slices.SortFunc(proposal.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
 	own := &f.peers[f.self]
-	if !proposal.MinRelease.Enables(release.Hosts) || slices.ContainsFunc(f.peers, func(p peer) bool { return p.member.Host == "" }) {
+	lacksHost := func(p peer) bool { return p.member.Host == "" }
+	if !proposal.MinRelease.Enables(release.Hosts) || slices.ContainsFunc(f.peers, lacksHost) {
 		own.member.Host = "" // so this node never returns to a vote with hosts, and its next Welcome makes the others follow
 		for i := range proposal.Founders {
 			proposal.Founders[i].Host = ""

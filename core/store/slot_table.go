@@ -227,7 +227,8 @@ func (s *slotTable) checkInvariants() error {
 			holes++
 			continue
 		case int(e.index) != i || s.entries.get(string(e.key())) != e:
-			return fmt.Errorf("key %q is at index %d of the slot's list of keys in order of last write, but its entry records index %d or is missing from the hash table",
+			return fmt.Errorf("key %q is at index %d of the slot's list of keys in order of last write, "+
+				"but its entry records index %d or is missing from the hash table",
 				e.key(), i, e.index)
 		case e.isDeleted() && !e.inTombstoneList():
 			return fmt.Errorf("tombstone %q is missing from the tombstone list", e.key())

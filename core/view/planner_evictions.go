@@ -11,8 +11,8 @@ import (
 const obstacleOfPoll = "not all members that are up agree: one of them still hears it, has started recently, is behind its shard, " +
 	"or has another --replace-after"
 
-// evictOverdueMembers advances the evictions. With a replica count, it leaves the members that an operator has removed
-// to removeMembers, and stand-ins end with their members.
+// evictOverdueMembers advances the evictions. With a replica count, it skips the members that an operator has removed,
+// which removeMembers handles, and the stand-ins, which end with their members.
 func (p *planner) evictOverdueMembers() {
 	for _, life := range p.seen.Overdue {
 		i := p.MemberOf(life)
@@ -20,7 +20,8 @@ func (p *planner) evictOverdueMembers() {
 			continue
 		}
 		m := &p.Members[i]
-		text := fmt.Sprintf("%s has been down for more than %v, but cannot be removed: %s", m.Address, p.seen.ReplaceAfter, p.evict(m))
+		obstacle := p.evict(m)
+		text := fmt.Sprintf("%s has been down for more than %v, but cannot be removed: %s", m.Address, p.seen.ReplaceAfter, obstacle)
 		p.Obstacles = append(p.Obstacles, Obstacle{Kind: BlockedEviction, Member: m.Address, Text: text})
 	}
 }
@@ -50,7 +51,8 @@ func (p *planner) evict(m *Member) (obstacle string) {
 // gainsByEvicting reports whether others have taken over the replica of m, or an owner needs the space of the
 // tombstones that it keeps for m. Any other eviction would only lose the writes that m may bring back.
 func (c observed) gainsByEvicting(m *Member) bool {
-	if slices.ContainsFunc(c.Members, func(other Member) bool { return c.isFull(&other) && c.isOwner(&other) && c.isUp(&other) }) {
+	needsSpace := func(other Member) bool { return c.isFull(&other) && c.isOwner(&other) && c.isUp(&other) }
+	if slices.ContainsFunc(c.Members, needsSpace) {
 		return true
 	}
 	if m.Shard != 0 {

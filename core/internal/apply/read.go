@@ -117,7 +117,9 @@ func appendVersionID(buf []byte, v *store.Version) []byte {
 	if v == nil {
 		return append(buf, 0)
 	}
-	buf = codec.AppendBool(codec.AppendUint(codec.AppendUint(buf, uint64(v.Dot.Replica)), v.Dot.Seq), v.Deleted)
+	buf = codec.AppendUint(buf, uint64(v.Dot.Replica))
+	buf = codec.AppendUint(buf, v.Dot.Seq)
+	buf = codec.AppendBool(buf, v.Deleted)
 	if v.IsCounterOrSet() { // a merge can keep the dot
 		buf = causal.AppendPacked(buf, v.Context)
 	}

@@ -165,7 +165,8 @@ func (t *transaction) transact(home string) {
 func (t *transaction) prepare(g *keyGroup, waits bool, then func()) {
 	context := t.follows
 	context.Clock = max(context.Clock, t.try.Time)
-	step := &hidden.Step{Kind: hidden.Lock, Attempt: t.try, Waits: waits, Senior: waits && t.tries > 2 && t.in.enables(release.SeniorLocks)}
+	isSenior := waits && t.tries > 2 && t.in.enables(release.SeniorLocks)
+	step := &hidden.Step{Kind: hidden.Lock, Attempt: t.try, Waits: waits, Senior: isSenior}
 	if t.Alone { // an owner has to know the arbiter
 		context.Epoch = max(context.Epoch, t.in.Configuration.Epoch)
 		step.Kind = hidden.Prepare
