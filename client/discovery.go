@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -85,8 +86,8 @@ func (s *Store) discoverMembers() {
 	s.nodes.updateFromMemberLists(known, found, members)
 }
 
-// listedMembers returns the members that the statuses list, by address, and a new node for each member that has not
-// returned a status itself. found[i] is the status of known[i], or nil.
+// listedMembers returns the members that the statuses list, by address, and a new node for each member that is neither
+// configured nor has returned a status itself. found[i] is the status of known[i], or nil.
 func (s *Store) listedMembers(known []*node, found []*clusterStatus) (members map[string]clusterMember, others []*node) {
 	members = map[string]clusterMember{}
 	reached := map[string]bool{} // by address
@@ -101,8 +102,10 @@ func (s *Store) listedMembers(known []*node, found []*clusterStatus) (members ma
 		}
 		scheme, _, _ := strings.Cut(n.baseURL, "://")
 		for _, m := range found[i].Nodes {
-			if _, twice := members[m.Address]; !twice && !reached[m.Address] {
-				others = append(others, s.nodes.newNode(scheme+"://"+m.Address))
+			baseURL := scheme + "://" + m.Address
+			isConfigured := slices.ContainsFunc(known, func(n *node) bool { return n.configured && n.baseURL == baseURL })
+			if _, twice := members[m.Address]; !twice && !reached[m.Address] && !isConfigured {
+				others = append(others, s.nodes.newNode(baseURL))
 			}
 			members[m.Address] = m
 		}

@@ -1,3 +1,4 @@
+import { hasHost } from "./node.js";
 import { clusterOfToken } from "./token.js";
 
 /** Names the client's cluster. Other clusters reject the request with the value "other", except up to release 0.6.0. */
@@ -134,14 +135,13 @@ export class Identity {
     const names = new Set(reports.flatMap((report) => [report, ...report.nodes]).map((node) => node.address));
     const former = new Set(this.configured.flatMap((base) => this.#members.get(base) ?? []));
     if (tookAll && (names.size > 1 || former.size >= this.#size)) return false; // it is not one stray member
-    const isListed = (base: string) => names.has(this.#members.get(base) ?? new URL(base).host);
+    const isListed = (base: string) => {
+      const member = this.#members.get(base);
+      return member === undefined ? [...names].some((name) => hasHost(base, name)) : names.has(member);
+    };
     const taken = this.configured.filter((base) => this.#reports.get(base)?.cluster === cluster || isListed(base));
     return 2 * names.size <= this.#size || 2 * taken.length < this.configured.length;
   }
-}
-
-function hasHost(base: string, address: string): boolean {
-  return base.endsWith("://" + address);
 }
 
 /** Throws if the token of a response names another cluster than the given one, if any. */

@@ -22,6 +22,12 @@ export interface Status {
   nodes: Member[]; // those that are up; empty if the node is not serving
 }
 
+/** Reports whether a base URL names the given host:port. The URL may omit the default port of its scheme. */
+export function hasHost(base: string, address: string): boolean {
+  const defaultPort = base.startsWith("https:") ? ":443" : ":80";
+  return [base, base + defaultPort].some((url) => url.endsWith("://" + address));
+}
+
 /** What a client knows about one node. */
 export class Node extends Endpoint {
   status?: Status; // the latest that it has reported
@@ -81,7 +87,7 @@ export class Node extends Endpoint {
   /** Records the response to a status request. A rejection does not override a known status. */
   recordStatus(code: number, status?: Status): void {
     if (code >= 500) this.markDown(); // a node always has a status, so a proxy has failed to reach it
-    if (status?.address) this.indirect = !this.base.endsWith("://" + status.address);
+    if (status?.address) this.indirect = !hasHost(this.base, status.address);
     if (!status?.address && (this.window !== undefined || code >= 500)) return;
     this.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
     this.oldRelease = Boolean(status?.cluster) && !this.window;

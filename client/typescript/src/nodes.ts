@@ -2,7 +2,7 @@ import { TOKEN_HEADER } from "./compact.js";
 import { ClusterClock, TIME_HEADER } from "./deadlines.js";
 import { StoreError } from "./errors.js";
 import { checkTokenCluster, CLUSTER_HEADER, Identity, OtherCluster } from "./identity.js";
-import { Node, type Location, type Member, type Status } from "./node.js";
+import { hasHost, Node, type Location, type Member, type Status } from "./node.js";
 import { Policy, PROBE_TIME, type ProbeResult, type Wait } from "./policy.js";
 import { Queue } from "./queue.js";
 import { MultiRegionShards } from "./regions.js";
@@ -238,7 +238,7 @@ export class Nodes {
       for (const member of status.nodes) {
         const { address } = member;
         const base = `${new URL(node.base).protocol}//${address}`;
-        const isNew = !reached.has(address) && !members.has(address) && !known.some((n) => n.base === base);
+        const isNew = !reached.has(address) && !members.has(address) && !known.some((n) => hasHost(n.base, address));
         if (isNew && (this.config.discover ?? true)) others.push(new Node(base));
         members.set(address, member);
       }

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
+import { Node } from "./node_modules/sequitur-kv/dist/node.js";
+import { parseNodeUrl } from "./node_modules/sequitur-kv/dist/nodes.js";
 import { Endpoint, Policy, Route } from "./node_modules/sequitur-kv/dist/policy.js";
 
 const show = (output) => [output ?? []].flat().map((item) => item.name ?? item).join(" ");
@@ -82,3 +84,17 @@ for (const text of readFileSync(process.env.SCENARIOS, "utf8").split("\nscenario
     }
   });
 }
+
+test("a node on the default port of its scheme is not a load balancer", () => {
+  for (const [configured, address, indirect] of [
+    ["https://n1:443", "n1:443", false],
+    ["n1:80", "n1:80", false],
+    ["n1:8080", "n1:8080", false],
+    ["https://n1:443", "n1:80", true],
+    ["https://n2:443", "n1:443", true],
+  ]) {
+    const node = new Node(parseNodeUrl(configured));
+    node.recordStatus(200, { address });
+    assert.equal(node.indirect, indirect, `${address} at ${configured}`);
+  }
+});
