@@ -52,6 +52,7 @@ type faultImpact struct {
 	DiskLiedAt netsim.Time
 	// StartedOverLate holds the servers that have learned of that only after the cluster had settled.
 	StartedOverLate netsim.NodeSet
+	rejoinDeadline  netsim.Time // of the last node that has learned of it before the scenario's time for settling
 }
 
 func newFaultImpact(schedule netsim.Schedule) faultImpact {

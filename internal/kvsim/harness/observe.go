@@ -203,6 +203,9 @@ func (r *Run) observeNewIncarnation(s *Server) {
 	if r.settled && r.Impact.DiskLied {
 		r.Impact.StartedOverLate |= netsim.Nodes(s.ID())
 	}
+	if r.Impact.DiskLied && r.World.Now() < r.Cluster.Settled {
+		r.Impact.rejoinDeadline = r.World.Now() + rejoinTime
+	}
 	s.Life = s.Machine.Incarnation()
 	r.Known.addIncarnation(s.Life, s.Index)
 	s.Have = s.Machine.Applied().CopyInto(s.Have)

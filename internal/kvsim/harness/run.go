@@ -145,6 +145,14 @@ func (r *Run) Reset(c Case) netsim.Config[shell.Packet] {
 	}
 }
 
+// rejoinTime is how long a node that starts over in a healed cluster may take to rejoin and copy its shard.
+const rejoinTime = 2 * second
+
+// SettlesAt returns the time at which the final checks begin. That is the scenario's time, unless a node has only just
+// discovered a false sync. In an idle cluster, the proof may be the watermark of the next tombstone (SPEC §8), which
+// can come at any time after the faults.
+func (r *Run) SettlesAt() netsim.Time { return max(r.Cluster.Settled, r.Impact.rejoinDeadline) }
+
 // Settle runs the rules that inspect the nodes once the cluster has had time to settle. A workload calls it before its
 // final requests. It ends the run instead if the operator gives the cluster up. Only the first call has an
 // effect.

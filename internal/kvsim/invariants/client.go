@@ -68,7 +68,12 @@ func (c *client) advance(now netsim.Clock, out *shell.Outbox) {
 		c.timeOutOperation(now)
 	}
 	if !c.waiting && c.next < len(c.operations) {
-		if due := c.run.plan[c.operations[c.next]].At; due > now.Mono {
+		number := c.operations[c.next]
+		due := c.run.plan[number].At
+		if c.run.isAudit(number) {
+			due = max(due, c.run.SettlesAt())
+		}
+		if due > now.Mono {
 			out.WakeAt(due)
 			return
 		}

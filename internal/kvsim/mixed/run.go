@@ -165,6 +165,10 @@ type client struct {
 // Wake implements netsim.Node.
 func (c client) Wake(now netsim.Clock, out *shell.Outbox) {
 	if r := c.run; now.Mono >= r.Cluster.Settled {
+		if now.Mono < r.SettlesAt() {
+			out.WakeAt(r.SettlesAt())
+			return
+		}
 		r.Settle()
 		for o := range harness.PointersTo(r.plan[r.planned:]) {
 			o.Node = r.NextMember(o.Node)
