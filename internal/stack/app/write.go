@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -29,8 +30,9 @@ func (a *app) write(ctx context.Context, s *store, call *remote.Call, log *attem
 		reply.Results = []remote.Result{{Key: failure.Key, Value: failure.Value, Existed: failure.Value != ""}}
 		reply.Results[0].Revision = log.last().Revision
 		outputs.fill(&reply.Results[0])
-	} else if last := log.last(); errors.Is(err, client.Invalid) && len(last.Value) > oracle.MaxPrevious {
-		reply.Results = []remote.Result{{Key: last.Key, Value: string(last.Value), Existed: true, Revision: last.Revision}}
+	} else if errors.Is(err, client.Invalid) && strings.Contains(err.Error(), "Cannot return the previous value") {
+		last := log.last() // a replay has the current value instead of the large one
+		reply.Results = []remote.Result{{Key: last.Key, Value: string(last.Value), Existed: len(last.Value) > 0, Revision: last.Revision}}
 		return &client.Error{Code: client.NotMet, Reason: failure.Reason} // to the oracle, the limit is a condition
 	} else if err == nil || errors.Is(err, client.TookEffect) {
 		reply.Results = log.results(call.Changes)
