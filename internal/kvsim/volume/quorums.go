@@ -41,6 +41,8 @@ func (q *quorums) update(r *run) {
 		return 2*len(slices.DeleteFunc(slices.Clone(s.Serving), isBroken)) <= len(s.Serving)
 	}
 	switch {
+	case r.configuration.AwaitsRestore(): // no keys are served until then; the rules on lag check its progress
+		q.since = 0
 	case isFlaky || slices.ContainsFunc(r.configuration.Shards, lacksMajority):
 		q.since = 0
 	case q.since == 0 || broken&^q.broken != 0:
