@@ -44,6 +44,7 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 	for i := range r.log.Calls {
 		call := &r.log.Calls[i]
 		call.QuorumUp = r.hadQuorum(i)
+		call.LacksTime = r.lackedTime(call)
 		call.LostAt = r.lostAt(i).Duration()
 		call.Unlogged = r.isUnlogged(i)
 		call.BeforeUpgrade = r.wasBeforeUpgrade(netsim.Time(call.Returned))
@@ -197,6 +198,7 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 	if r.Observe != nil && o.Server.Input.Kind == core.InputRequest {
 		r.Observe(&o.Server.Input.Request)
 	}
+	r.observeClocks(o.Server)
 	if len(r.layouts) > 0 && r.layouts[0].Cluster != r.Known.Cluster { // a crash has undone the bootstrap
 		r.layouts = nil
 	}

@@ -20,6 +20,7 @@
 //	durability.go    which writes the guarantees allow to be lost
 //	tiers.go         the phases of each tier, and the contract of a service run
 //	quorum.go        the owners of a key, and whether a quorum of them was up
+//	known_time.go    whether a shard leader could know which keys had expired
 //	liveness.go      the operations that must succeed
 //	bystander.go     the client of package bystander in a service run
 package mixed

@@ -27,7 +27,8 @@ func (m *serialModel) matchesExactly(k *keyState, o *serialOp, v *serialObserved
 	if k.expiry != nil && !v.present && !v.exists && m.earliestExpiry(k.expiry) <= o.invoked {
 		m.clear(k)
 	}
-	if k.expiry != nil && m.latestExpiry(k.expiry) < o.invoked {
+	lacksTime := func(call int) bool { return m.Calls[call].LacksTime }
+	if k.expiry != nil && m.latestExpiry(k.expiry) < o.invoked && !slices.ContainsFunc(o.calls, lacksTime) {
 		return false
 	}
 	if v.present {

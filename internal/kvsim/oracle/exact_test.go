@@ -90,6 +90,8 @@ func strongCases() []testCase {
 		{name: "an expired key returns", rule: ruleSerializable, history: history(expiring,
 			read(1, "k", "").millis(4100, 4200).with(strong), read(2, "k", put1).millis(4300, 4400).with(strong))},
 		{name: "a strong read sees a key after its expiry", history: history(expiring, read(1, "k", put1).at(6, 7).with(strong)), rule: ruleSerializable},
+		{name: "the same while a leader cannot know the time", history: history(expiring,
+			read(1, "k", put1).at(6, 7).with(strong).with(func(c *Call) { c.LacksTime = true }))},
 		{name: "an unknown command explains that a key exists",
 			history: history(command(0, put("k", put1)).ends(Unknown), command(1, put("k", put2)))},
 		{name: "two commands create a key", rule: ruleSerializable,
