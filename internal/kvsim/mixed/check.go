@@ -44,7 +44,7 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 	for i := range r.log.Calls {
 		call := &r.log.Calls[i]
 		call.QuorumUp = r.hadQuorum(i)
-		call.LacksTime = r.lackedTime(call)
+		call.KeysWithoutTime = r.keysWithoutTime(call)
 		call.LostAt = r.lostAt(i).Duration()
 		call.Unlogged = r.isUnlogged(i)
 		call.BeforeUpgrade = r.wasBeforeUpgrade(netsim.Time(call.Returned))

@@ -3,6 +3,7 @@ package mixed
 import (
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/oracle"
@@ -16,6 +17,12 @@ import (
 type heardClocks struct {
 	senders   netsim.NodeSet
 	knowsTime bool // it has had the clocks of half of the members, or the bounds of a node that had them
+}
+
+// leaderStep is a step in which a process has acted as a shard leader.
+type leaderStep struct {
+	at    netsim.Time
+	slots *shard.Set // of its shard
 }
 
 // observeClocks must be called after each step.
@@ -34,14 +41,27 @@ func (r *run) observeClocks(s *harness.Server) {
 		heard.knowsTime = true
 		return
 	}
-	for range harness.SentBodies[*wire.LogAppend](r.Run) {
-		r.timeUnknown = append(r.timeUnknown, r.World.Now())
-		break
+	for _, sent := range harness.SentBodies[*wire.LogAppend](r.Run) {
+		if log := s.Adopted.Assignment(sent.Log); log != nil {
+			r.timeUnknown = append(r.timeUnknown, leaderStep{at: r.World.Now(), slots: &log.Slots})
+		}
 	}
 }
 
-// lackedTime computes oracle.Call.LacksTime.
-func (r *run) lackedTime(call *oracle.Call) bool {
-	i, _ := slices.BinarySearch(r.timeUnknown, netsim.Time(call.Invoked))
-	return i < len(r.timeUnknown) && r.timeUnknown[i] <= netsim.Time(call.Returned)
+// keysWithoutTime computes oracle.Call.KeysWithoutTime.
+func (r *run) keysWithoutTime(call *oracle.Call) []string {
+	var slots shard.Set
+	for _, step := range r.timeUnknown {
+		if netsim.Time(call.Invoked) <= step.at && step.at <= netsim.Time(call.Returned) {
+			slots = slots.Union(step.slots)
+		}
+	}
+	if slots.IsEmpty() {
+		return nil
+	}
+	keys := slices.Clone(call.Keys)
+	for i := range call.Changes {
+		keys = append(keys, call.Changes[i].Key)
+	}
+	return slices.DeleteFunc(keys, func(key string) bool { return !slots.Has(shard.SlotOf(key)) })
 }

@@ -36,7 +36,7 @@ type run struct {
 	shape        workload.Shape
 	layouts      []timedConfiguration // in time order
 	systemWrites []harness.Write      // in time order, committed or not
-	timeUnknown  []netsim.Time        // the steps in which a process that lacks the time has acted as a shard leader
+	timeUnknown  []leaderStep         // the steps of shard leaders that lacked the time
 	finished     netsim.NodeSet       // the indexes of the clients that have no operations left
 }
 

@@ -27,7 +27,7 @@ func (m *serialModel) matchesExactly(k *keyState, o *serialOp, v *serialObserved
 	if k.expiry != nil && !v.present && !v.exists && m.earliestExpiry(k.expiry) <= o.invoked {
 		m.clear(k)
 	}
-	lacksTime := func(call int) bool { return m.Calls[call].LacksTime }
+	lacksTime := func(call int) bool { return slices.Contains(m.Calls[call].KeysWithoutTime, v.key) }
 	if k.expiry != nil && m.latestExpiry(k.expiry) < o.invoked && !slices.ContainsFunc(o.calls, lacksTime) {
 		return false
 	}

@@ -56,9 +56,9 @@ type Call struct {
 
 	Final    bool // a read after the cluster has settled, which must see every write
 	QuorumUp bool // a majority of each shard was continuously reachable during the call, and for a while before
-	// LacksTime is true if, during the call, a shard had a leader that had not heard half of the clocks since its start.
-	// Keys expire late at such a node (SPEC §17).
-	LacksTime bool
+	// KeysWithoutTime lists the keys whose shard, during the call, had a leader that had not heard half of the clocks
+	// since its start. They may expire late (SPEC §17).
+	KeysWithoutTime []string
 	// Unlogged is true if this write cannot have reached a leader, so that nothing of it was recorded.
 	Unlogged bool
 	// LostAt is the time from which this write may be lost with destroyed disks (see DestroyedDisks), or zero.
