@@ -91,8 +91,11 @@ func appendStatusLine(buf []byte, status int) []byte {
 	if status == http.StatusOK {
 		return append(buf, "HTTP/1.1 200 OK\r\n"...)
 	}
-	buf = strconv.AppendInt(append(buf, "HTTP/1.1 "...), int64(status), 10)
-	return append(append(append(buf, ' '), http.StatusText(status)...), "\r\n"...)
+	buf = append(buf, "HTTP/1.1 "...)
+	buf = strconv.AppendInt(buf, int64(status), 10)
+	buf = append(buf, ' ')
+	buf = append(buf, http.StatusText(status)...)
+	return append(buf, "\r\n"...)
 }
 
 func (w *responseWriter) hasBody() bool {

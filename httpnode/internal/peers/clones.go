@@ -15,10 +15,9 @@ import (
 )
 
 // Two processes that start from copies of one data directory have the same address and incarnation. They would give
-// different writes the same sequence number, and vote twice. The state machine cannot tell them apart, or send anything
-// to the one that the address does not lead to. So each request and response names its process. When requests come from
-// two processes of one incarnation, the receiver asks which of them responds at the address, and rejects the other one
-// from then on.
+// different writes the same sequence number, and vote twice. The state machine cannot tell them apart, so each request
+// and response names its process. When requests come from two processes of one incarnation, the receiver asks which of
+// them responds at the address, and rejects the other one from then on.
 //
 // A rejected process was heard before the other one responded. If it is still there to get the rejection, both ran at
 // the same time, so it stops, and reports back. Otherwise its request was merely delayed beyond a restart.
@@ -173,12 +172,7 @@ func (rc *Receiver) checkSender(r *http.Request) error {
 	if rival == "" {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), cloneQueryTimeout)
-	defer cancel()
-	var holder processID // a process that has stopped may still respond, with 503, but must not displace its successor
-	if response, _, err := rc.transport.query(ctx, address, queryProcess); err == nil && response.StatusCode == http.StatusNoContent {
-		holder = processOf(response.Header)
-	}
+	holder, _ := rc.transport.processAt(r.Context(), address, cloneQueryTimeout)
 	return rc.clones.decide(address, id, rival, holder)
 }
 

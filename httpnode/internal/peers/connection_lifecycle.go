@@ -108,8 +108,7 @@ func (l *peerLink) allowedPending() int {
 }
 
 // sendBody sends the parts of a body with the given number of messages as one HTTP chunk. prepareToSend must be
-// called first. sendBody never replaces an existing connection, so the caller can encode the messages for the software
-// version that the peer has reported on that connection. It returns the same errors as prepareToSend.
+// called first. sendBody never replaces an existing connection. It returns the same errors as prepareToSend.
 func (l *peerLink) sendBody(messages int, timeout time.Duration, parts ...[]byte) error {
 	err := l.ensureConnected()
 	if err != nil {

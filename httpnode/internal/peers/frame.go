@@ -119,8 +119,9 @@ func (f *frameReader) readFrame(allow func(size int64) bool) ([]byte, error) {
 		f.large = largePool.Get().(*bytes.Buffer)
 	}
 	f.large.Reset()
-	// Copying grows the buffer only as bytes arrive, so a large length prefix alone allocates nothing.
-	copied, err := io.CopyN(f.large, f.reader, min(size, maxPooledFrame/4))
+	// The buffer gets its full size only after the first part has arrived, so a length prefix alone allocates nothing.
+	const firstPart = maxPooledFrame / 4
+	copied, err := io.CopyN(f.large, f.reader, min(size, firstPart))
 	if err == nil && copied < size {
 		f.large.Grow(int(size-copied) + bytes.MinRead) // further doubling would allocate up to four times the size
 		_, err = io.CopyN(f.large, f.reader, size-copied)

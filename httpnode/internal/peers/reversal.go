@@ -57,7 +57,13 @@ func (t *Transport) EnableReversal(r Reversal) { t.reversal.Store(&r) }
 // that has never reached this process, perhaps because it has cached the node's previous IP address.
 func (t *Transport) offerConnIfSilent(p *peer) {
 	r := t.reversal.Load()
-	if r == nil || p.silentDeliveries.Add(1) < deliveriesBeforeOffer || r.HasCluster() && !r.IsNeeded(p.address) {
+	if r == nil {
+		return
+	}
+	if p.silentDeliveries.Add(1) < deliveriesBeforeOffer {
+		return
+	}
+	if r.HasCluster() && !r.IsNeeded(p.address) {
 		return
 	}
 	p.silentDeliveries.Store(0)
@@ -83,7 +89,8 @@ func (t *Transport) offerAndRenew(to string, serve func(net.Conn)) {
 // offerConn returns a connection on which the peer will send requests, or nil if it does not accept one.
 func (t *Transport) offerConn(to string) net.Conn {
 	query := queryReverse
-	if r := t.reversal.Load(); r != nil && !r.HasCluster() {
+	r := t.reversal.Load()
+	if r != nil && !r.HasCluster() {
 		if !t.ownsAddress(r.Hostname) {
 			return nil
 		}
@@ -110,10 +117,11 @@ func (t *Transport) offerConn(to string) net.Conn {
 // ownsAddress reports whether this node's address begins with its hostname, or leads to this process. A pod needs the
 // first test, since it resolves its own name through the same cache as its peers.
 func (t *Transport) ownsAddress(hostname string) bool {
-	if host, _, _ := net.SplitHostPort(t.self); hostname != "" && strings.HasPrefix(host+".", hostname+".") {
+	host, _, _ := net.SplitHostPort(t.self)
+	if hostname != "" && strings.HasPrefix(host+".", hostname+".") {
 		return true
 	}
-	process, ok := t.processAt(t.self)
+	process, ok := t.processAt(t.ctx, t.self, deliverTimeout)
 	return ok && process == t.ownProcess()
 }
 
@@ -168,7 +176,10 @@ func (t *Transport) AcceptOffer(w http.ResponseWriter, r *http.Request) bool {
 	t.mu.Lock()
 	p := t.peers[r.Header.Get(FromHeader)]
 	t.mu.Unlock()
-	if p == nil || query == queryRejoin && !t.isMemberUnreachable(p.address) {
+	if p == nil {
+		return false
+	}
+	if query == queryRejoin && !t.isMemberUnreachable(p.address) {
 		return false
 	}
 	conn, _, err := http.NewResponseController(w).Hijack() // the peer sends nothing until it has a request
@@ -197,7 +208,8 @@ func (t *Transport) AcceptOffer(w http.ResponseWriter, r *http.Request) bool {
 // isMemberUnreachable reports whether address is that of a member that is down, and accepts no connection. It sends no
 // request, since the kernel accepts connections even for a process that is paused.
 func (t *Transport) isMemberUnreachable(address string) bool {
-	if r := t.reversal.Load(); r == nil || !r.IsDown(address) {
+	r := t.reversal.Load()
+	if r == nil || !r.IsDown(address) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, dialTimeout)
@@ -211,8 +223,9 @@ func (t *Transport) isMemberUnreachable(address string) bool {
 }
 
 // processAt returns the process that responds in time on a new connection to address, and reports whether one does.
-func (t *Transport) processAt(address string) (processID, bool) {
-	ctx, cancel := context.WithTimeout(t.ctx, deliverTimeout)
+// A process that has stopped may still respond, with 503, which does not count.
+func (t *Transport) processAt(ctx context.Context, address string, timeout time.Duration) (processID, bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	response, _, err := t.query(ctx, address, queryProcess)
 	if err != nil || response.StatusCode != http.StatusNoContent {
@@ -230,7 +243,7 @@ func (t *Transport) awaitDirectConn(p *peer, offer *reversedConn) {
 		}
 	}()
 	for begin := time.Now(); p.link.offered.Load() != offer || time.Since(begin) < offerLifetime; {
-		if _, ok := t.processAt(p.address); ok {
+		if _, ok := t.processAt(t.ctx, p.address, deliverTimeout); ok {
 			offer.obsolete.Store(true)
 			return
 		}

@@ -103,7 +103,8 @@ func (p *peer) enqueue(message *wire.Message) (mustWake bool) {
 	q := queuedMessage{message, estimateSize(message)}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.maxBatchBytes > 0 && p.batchBytes > p.maxBatchBytes && q.batchSize() > 0 {
+	batchesExceedLimit := p.maxBatchBytes > 0 && p.batchBytes > p.maxBatchBytes
+	if batchesExceedLimit && q.batchSize() > 0 {
 		p.dropOldBatches()
 	}
 	p.queue = append(p.queue, q)
