@@ -9,12 +9,12 @@ import (
 	"net/http/httptest"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/julienschmidt/httprouter"
+
+	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
 // BenchmarkServe compares GET and PUT on one node with a ceiling: a handler behind the same router and server that
@@ -82,24 +82,15 @@ func newBenchClients(b *testing.B, handler http.Handler, request []byte) *benchC
 // send sends n requests, spread over the connections.
 func (l *benchClients) send(b *testing.B, n int) time.Duration {
 	begin := time.Now()
-	left := atomic.Int64{}
-	left.Store(int64(n))
-	var clients sync.WaitGroup
-	for i := range l.connections {
-		clients.Go(func() {
-			for left.Add(-1) >= 0 {
-				if _, err := l.connections[i].Write(l.request); err != nil {
-					b.Error(err)
-					return
-				}
-				if err := skipResponse(l.readers[i]); err != nil {
-					b.Error(err)
-					return
-				}
-			}
-		})
+	err := load.ForEach(len(l.connections), n, func(client, _ int) error {
+		if _, err := l.connections[client].Write(l.request); err != nil {
+			return err
+		}
+		return skipResponse(l.readers[client])
+	})
+	if err != nil {
+		b.Fatal(err)
 	}
-	clients.Wait()
 	return time.Since(begin)
 }
 
