@@ -159,8 +159,8 @@ func (k *keyClient) warnOfFallback(key string) {
 }
 
 func warnOfPlainWrite(stderr io.Writer, keys string) {
-	fmt.Fprintf(stderr, "warning: no reachable node has a quorum, so %s got a plain write, which a concurrent write can undo; "+
-		"use --consistency strong to fail instead\n", keys)
+	fmt.Fprintf(stderr, "warning: no reachable node has a quorum, so %s got a plain write, which a concurrent write can undo, "+
+		"as can the loss of one disk; use --consistency strong to fail instead\n", keys)
 }
 
 func endpointURLs(settings settingSource) (nc *nodeClient, urls []string, err error) {
