@@ -77,7 +77,9 @@ func (cs *clusterSeeker) markDeleted(c *view.Configuration) bool {
 // confirmMembership records that this process has been a member, once it knows a leader of the configuration log. Other
 // messages prove nothing, since their senders may have been removed too.
 func (cs *clusterSeeker) confirmMembership() {
-	cs.mayBeRemoved = cs.mayBeRemoved && cs.raft.Status().Leader == 0
+	if cs.mayBeRemoved && cs.raft.Log != nil && cs.raft.Status().Leader != 0 {
+		cs.mayBeRemoved = false
+	}
 }
 
 // expectsRemoval reports whether this member is leaving, or is draining and may be removed without its knowledge.
@@ -87,7 +89,7 @@ func (cs *clusterSeeker) expectsRemoval() bool {
 		return self.Leaving
 	}
 	reachesMajority, _ := cs.raft.majorityStatus()
-	return !reachesMajority || cs.mayBeRemoved && cs.raft.Status().Leader == 0
+	return !reachesMajority || cs.mayBeRemoved
 }
 
 // returnsAsSpare reports whether this node, which is no member of c, has restarted since its removal from a cluster with a

@@ -70,7 +70,6 @@ func (m *Machine) sendHeartbeats() {
 	m.raft.requestReleases()
 	m.raft.reportLocation()
 	m.raft.declareReplicaCount()
-	m.seeker.confirmMembership()
 	m.raft.resolveStandIn()
 	m.raft.reportRestore()
 	m.administration.removeLeavingMembersBlockedByDownPeers()

@@ -199,6 +199,7 @@ func (m *Machine) stepComponents(input *Input) {
 // runPendingWork lets each component continue after the input of a Step. The conditions only save calls: most Steps
 // serve a request, and leave nothing to do.
 func (m *Machine) runPendingWork() {
+	m.seeker.confirmMembership()
 	if m.catchUp.catchingUp {
 		m.catchUp.endCatchUpIfComplete()
 	}

@@ -249,26 +249,18 @@ var _ = define(harness.MembersRules, harness.Rule{
 
 // recentRestart describes a process that cannot tell whether a removal came before its start.
 type recentRestart struct {
-	life        view.IncarnationID // on its disk; zero once it has run with a leader for two heartbeat intervals
-	leaderSince netsim.Time
+	life view.IncarnationID // on its disk; zero once it has known a leader of the configuration log
 }
 
-func updateRecentRestart(r *harness.Run, o *harness.Observation) {
+func updateRecentRestart(_ *harness.Run, o *harness.Observation) {
 	s := o.Server
-	limit := 2 * netsim.Time(s.Settings.HeartbeatInterval)
 	switch restart := harness.ProcessState[recentRestart](s); {
 	case o.Hook == harness.AtBoot:
 		if s.Durable > 0 && s.Settings.ReplicaCount > 0 {
 			restart.life = s.Life
 		}
 	case restart.life == 0:
-	case s.Log.Leader == 0 || restart.leaderSince == 0:
-		restart.leaderSince = r.World.Now()
-		s.WatchNextStep()
-	case s.Times.Gap > limit: // it was paused, and may handle any number of messages before its next heartbeat
-		restart.leaderSince += s.Times.Gap
-		s.WatchNextStep()
-	case r.World.Now()-s.Times.Gap-restart.leaderSince > limit:
+	case s.Log.Leader != 0:
 		restart.life = 0
 	default:
 		s.WatchNextStep()
