@@ -123,19 +123,34 @@ var _ = define(harness.AdminRules, harness.Rule{
 				open = append(open, f)
 			}
 		}
+		matching := adminMatching{}
 		for d := range harness.PointersTo(log) {
-			if reported[d.Index] {
-				continue
-			}
-			at := slices.IndexFunc(open, func(f *harness.Call) bool { return isDecidedBy(f, d) })
-			if at < 0 {
+			if !reported[d.Index] && !matching.assign(d, open, map[*harness.Call]bool{}) {
 				return adminFailure(0, fmt.Sprintf("log entry %d decides a request that was rejected, already decided or never sent", d.Index))
 			}
-			open = slices.Delete(open, at, at+1)
 		}
 		return nil
 	},
 })
+
+// adminMatching gives each request with an unknown outcome at most one decision.
+type adminMatching map[*harness.Call]*harness.AdminDecision
+
+// assign gives d to one of the requests that it has not tried yet, and reports whether it could. A decision can fit
+// requests of two kinds, so assign moves earlier decisions to other requests if necessary.
+func (m adminMatching) assign(d *harness.AdminDecision, requests []*harness.Call, tried map[*harness.Call]bool) bool {
+	for _, f := range requests {
+		if tried[f] || !isDecidedBy(f, d) {
+			continue
+		}
+		tried[f] = true
+		if m[f] == nil || m.assign(m[f], requests, tried) {
+			m[f] = d
+			return true
+		}
+	}
+	return false
+}
 
 func adminFailure(operation int, explanation string) error {
 	return &lab.Failure{
