@@ -74,10 +74,24 @@ func (cs *clusterSeeker) markDeleted(c *view.Configuration) bool {
 	return true
 }
 
-// confirmMembership records that this process has been a member, once it knows a leader of the configuration log. Other
-// messages prove nothing, since their senders may have been removed too.
+// unconfirmedLeader returns the member that leads the configuration log, if this process has yet to confirm its own
+// membership. It returns -1 otherwise, or if it knows no leader.
+func (cs *clusterSeeker) unconfirmedLeader() int {
+	if !cs.mayBeRemoved || cs.configuration == nil || cs.raft.Log == nil {
+		return -1
+	}
+	leader := view.IncarnationID(cs.raft.Status().Leader)
+	if leader == 0 {
+		return -1
+	}
+	return cs.configuration.MemberOf(leader)
+}
+
+// confirmMembership records that this process has been a member, once the leader of the configuration log has responded
+// to it. The leader's other messages may be older than a removal, and other senders may have been removed too.
 func (cs *clusterSeeker) confirmMembership() {
-	if cs.mayBeRemoved && cs.raft.Log != nil && cs.raft.Status().Leader != 0 {
+	leader := cs.unconfirmedLeader()
+	if leader >= 0 && (leader == cs.self || cs.peers[leader].knowsUs) {
 		cs.mayBeRemoved = false
 	}
 }
@@ -89,7 +103,7 @@ func (cs *clusterSeeker) expectsRemoval() bool {
 		return self.Leaving
 	}
 	reachesMajority, _ := cs.raft.majorityStatus()
-	return !reachesMajority || cs.mayBeRemoved
+	return !reachesMajority || cs.mayBeRemoved && cs.raft.Status().Leader == 0
 }
 
 // returnsAsSpare reports whether this node, which is no member of c, has restarted since its removal from a cluster with a

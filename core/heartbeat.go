@@ -30,6 +30,7 @@ func (m *Machine) sendHeartbeats() {
 		m.broadcast(m.announcer.currentHeartbeat())
 	}
 	m.notices.sendNotices()
+	m.requestMembershipConfirmation()
 	m.clocks.alarmIfHybridClockAhead()
 	m.lister.releaseIdleExpiryLog()
 	m.collector.trimDeletions()
@@ -76,6 +77,15 @@ func (m *Machine) sendHeartbeats() {
 	m.administration.abortStalledReshard()
 	m.administration.expelSilentLeavingMembers()
 	m.replacer.pollIfNeeded()
+}
+
+// requestMembershipConfirmation requests the response for which confirmMembership waits. The first notices may have
+// been lost, and a distant leader gets no regular ones.
+func (m *Machine) requestMembershipConfirmation() {
+	leader := m.seeker.unconfirmedLeader()
+	if m.configuration.ReplicaCount > 0 && leader >= 0 && leader != m.self {
+		m.notices.sendNotice(leader, m.peers[leader].estimatePeerClockAt(m.mono), true)
+	}
 }
 
 // receiveHeartbeat handles a peer's heartbeat. If two consecutive heartbeats show a write that this node lacks,

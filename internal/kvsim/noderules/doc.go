@@ -22,6 +22,7 @@
 //	config_reports.go  the members' reports in that log
 //	admin.go           linearizability of admin requests
 //	members.go         joins, removals, deaths
+//	removed_nodes.go   when a removed node may return
 //	evictions.go       the automatic replacement of dead members
 //	owners.go          reshards and handovers
 package noderules
