@@ -89,7 +89,7 @@ func (p *planner) removeWithoutHandover(m *Member) (obstacle string) {
 	if p.hasPartToImport(m.Life) || slices.Contains(p.seen.Importing, m.Life) {
 		return "it is down, and has yet to import a backup; start it"
 	}
-	if l := p.logThatNeeds(m.Life, p.isAvailable); l != nil {
+	if l := p.logThatBlocksRemoval(m.Life); l != nil {
 		return describeNeededVoter(l) + "; start the members that are down"
 	}
 	if !p.AreSlotsServedWithout(m.Life, p.seen.Unavailable) {
@@ -100,4 +100,24 @@ func (p *planner) removeWithoutHandover(m *Member) (obstacle string) {
 	}
 	p.offerAdvance(StepLeave, m, 0)
 	return ""
+}
+
+// logThatBlocksRemoval returns a shard log that needs the given unavailable voter, or nil. A sealed log commits nothing
+// more, and any half of its voters has all its entries. Evictions do not rely on that, because release 0.6.0 applies
+// them too.
+func (c observed) logThatBlocksRemoval(voter IncarnationID) *ShardLog {
+	for i := range c.Logs {
+		l := &c.Logs[i]
+		available := 0
+		for _, other := range l.Voters {
+			if c.isAvailable(other) {
+				available++
+			}
+		}
+		isPreserved := l.Fixed && 2*available >= len(l.Voters)
+		if !isPreserved && c.needsVoter(l, voter, c.isAvailable) {
+			return l
+		}
+	}
+	return nil
 }

@@ -156,7 +156,7 @@ func (c observed) costOfAbruptRemoval(change Change, begun observed) string {
 }
 
 func (c observed) costOfLosing(m *Member, begun observed) string {
-	if l := c.logThatNeeds(m.Life, c.isAvailable); l != nil && !c.isUp(m) {
+	if l := c.logThatBlocksRemoval(m.Life); l != nil && !c.isUp(m) {
 		return describeNeededVoter(l) + "; start the members that are down"
 	}
 	switch s := begun.Shard(m.Shard); {

@@ -88,14 +88,22 @@ func describeNeededVoter(l *ShardLog) string {
 
 // logThatNeeds returns a shard log whose available voters would be no quorum if the given voter ended, or nil.
 func (c *Configuration) logThatNeeds(voter IncarnationID, isAvailable func(IncarnationID) bool) *ShardLog {
-	at, _ := slices.BinarySearch(c.Ended, voter)
-	after := Configuration{Ended: slices.Insert(slices.Clone(c.Ended), at, voter)}
 	for i := range c.Logs {
-		if l := &c.Logs[i]; slices.Contains(l.Voters, voter) && !after.IsQuorum(l, func(v int) bool { return isAvailable(l.Voters[v]) }) {
-			return l
+		if c.needsVoter(&c.Logs[i], voter, isAvailable) {
+			return &c.Logs[i]
 		}
 	}
 	return nil
+}
+
+// needsVoter reports whether voter belongs to l, whose available voters would be no quorum if it ended.
+func (c *Configuration) needsVoter(l *ShardLog, voter IncarnationID, isAvailable func(IncarnationID) bool) bool {
+	if !slices.Contains(l.Voters, voter) {
+		return false
+	}
+	at, _ := slices.BinarySearch(c.Ended, voter)
+	after := Configuration{Ended: slices.Insert(slices.Clone(c.Ended), at, voter)}
+	return !after.IsQuorum(l, func(v int) bool { return isAvailable(l.Voters[v]) })
 }
 
 // shardThatNeeds returns a shard that has too few available owners, and of which a member holds some slots, or nil.
