@@ -103,7 +103,7 @@ func (cs *clusterSeeker) expectsRemoval() bool {
 		return self.Leaving
 	}
 	reachesMajority, _ := cs.raft.majorityStatus()
-	return !reachesMajority || cs.mayBeRemoved && cs.raft.Status().Leader == 0
+	return !reachesMajority || cs.mayBeRemoved
 }
 
 // returnsAsSpare reports whether this node, which is no member of c, has restarted since its removal from a cluster with a

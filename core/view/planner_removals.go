@@ -103,8 +103,8 @@ func (p *planner) removeWithoutHandover(m *Member) (obstacle string) {
 }
 
 // logThatBlocksRemoval returns a shard log that needs the given unavailable voter, or nil. A sealed log commits nothing
-// more, and any half of its voters has all its entries. Evictions do not rely on that, because release 0.6.0 applies
-// them too.
+// more, and an available half of its voters includes one with all its entries. Evictions do not rely on that, because
+// release 0.6.0 applies them too.
 func (c observed) logThatBlocksRemoval(voter IncarnationID) *ShardLog {
 	for i := range c.Logs {
 		l := &c.Logs[i]

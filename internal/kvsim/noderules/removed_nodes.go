@@ -68,7 +68,8 @@ func (p *recentRestart) mustBeConfirmed(r *harness.Run, s *harness.Server) bool 
 		return false
 	}
 	absent, undisturbed := r.UnreachableNodesSince(since)
-	return undisturbed && absent == 0
+	leader := netsim.NodeID(r.Known.ServerOf(p.leader))
+	return undisturbed && !absent.Has(s.ID()) && !absent.Has(leader)
 }
 
 var _ = define(harness.MembersRules, harness.Rule{
