@@ -231,6 +231,20 @@ func TestDrainingNodeRejectsWritesInIsolation(t *testing.T) {
 	c.wantResponse(c.put("n3", "after", "1", ""), wire.StatusForming, "being deleted")
 }
 
+// The leader's messages alone prove nothing to a restarted node, since they may be older than its removal.
+func TestDrainingNodeWaitsForLeadersResponse(t *testing.T) {
+	c := newCountingCluster(t, 3, 1, 0)
+	c.cut["*->* state"] = true
+	c.wantResponse(c.reconfigure("n3", removal("n3")), wire.StatusAnswered, "")
+	c.cut["*->n3 notice"] = true
+	c.restart("n3")
+	c.advance(3 * time.Second)
+	c.wantResponse(c.put("n3", "early", "1", ""), wire.StatusForming, "being deleted")
+	delete(c.cut, "*->n3 notice")
+	c.advance(time.Second)
+	c.wantResponse(c.put("n3", "late", "1", ""), wire.StatusCreated, "")
+}
+
 func TestEvictionNeedsAGain(t *testing.T) {
 	c := newCountingCluster(t, 3, 3, replaceAfter)
 	c.crash("n3")
