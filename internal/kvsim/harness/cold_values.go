@@ -66,7 +66,7 @@ func (s *Server) openDisk(written []core.Record) []core.Record {
 		switch {
 		case s.isDamaged(string(record.Key)):
 			records[i] = cold.AsLost()
-			SetMapEntry(&s.failedReads, string(record.Key), true)
+			SetMapEntry(&s.failedReads, string(record.Key), 0)
 		case s.Settings.StoreBytes > 0 && (used > s.Settings.StoreBytes || record.Key[0] == RecordImport):
 			records[i] = cold
 		}

@@ -50,7 +50,7 @@ func (s *Server) read(p *pendingLoad, outbox *shell.Outbox) {
 	for record := range PointersTo(p.Records) {
 		value, ok := s.Readable.latestUnsynced(string(record.Key))
 		if !ok || p.draw.Below(2) == 0 {
-			value = s.readDurable(string(record.Key), &p.draw, outbox)
+			value = s.readDurable(string(record.Key), p, outbox)
 		}
 		if len(value) > 0 {
 			record.Value = bytes.Clone(value)

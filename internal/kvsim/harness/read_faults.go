@@ -57,7 +57,7 @@ func (s *Server) Damage(key string) {
 }
 
 // readDurable returns the result of reading a durable record.
-func (s *Server) readDurable(key string, draw *netsim.Stream, outbox *shell.Outbox) []byte {
+func (s *Server) readDurable(key string, load *pendingLoad, outbox *shell.Outbox) []byte {
 	value := s.Readable.Durable[key]
 	if len(value) == 0 {
 		return nil
@@ -70,15 +70,17 @@ func (s *Server) readDurable(key string, draw *netsim.Stream, outbox *shell.Outb
 		value = nil
 		outbox.Probe(probeLoadDamaged)
 	case !outbox.DiskFails(netsim.FlipBit):
-		delete(s.failedReads, key)
+		if load.ID >= s.failedReads[key] { // an earlier load that has hung may be for another version
+			delete(s.failedReads, key)
+		}
 		return value
-	case key[0] == RecordVersion && draw.Below(2) == 0:
-		value = withWrongValue(value, draw)
+	case key[0] == RecordVersion && load.draw.Below(2) == 0:
+		value = withWrongValue(value, &load.draw)
 	default:
 		value = nil
 	}
 	outbox.Probe(probeLoadFailed)
-	SetMapEntry(&s.failedReads, key, true)
+	SetMapEntry(&s.failedReads, key, max(load.ID, s.failedReads[key]))
 	SetMapEntry(&s.readFailedAt, key, s.Run.World.Now())
 	return value
 }

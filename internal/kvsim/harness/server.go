@@ -65,7 +65,7 @@ type Server struct {
 	Readable     ReadableRecords
 	loads        []pendingLoad
 	damaged      damagedRecords
-	failedReads  map[string]bool        // by the key of the record
+	failedReads  map[string]uint64      // the id of the latest load that has failed, by the key of the record
 	readFailedAt map[string]netsim.Time // likewise; a successful read does not remove an entry
 	fetchesUntil time.Duration          // see MayAwaitSibling
 }
