@@ -25,7 +25,7 @@ import (
 
 // history returns the history for the oracle, and for each of its calls the one that it comes from.
 func (r *run) history() (h *oracle.History, origins []*call) {
-	h = &oracle.History{ClockErrors: faults.ClockErrors(r.faults)}
+	h = &oracle.History{ClockErrors: faults.ClockErrors(r.faults, r.nodes)}
 	type derived struct {
 		oracle.Call
 		origin *call

@@ -151,7 +151,7 @@ func (r *run) mustSucceed(c *call) bool {
 // mayFindLeaseHeld reports whether another call may hold the lease that c acquires, or wait for it. A wrong clock can
 // prolong any earlier lease.
 func (r *run) mayFindLeaseHeld(c *call) bool {
-	key, hadWrongClock := acquisition(c.Changes).Key, len(faults.ClockErrors(r.faults)) > 0
+	key, hadWrongClock := acquisition(c.Changes).Key, len(faults.ClockErrors(r.faults, r.nodes)) > 0
 	return slices.ContainsFunc(r.calls, func(other *call) bool {
 		return other != c && other.invoked < c.returned && slices.ContainsFunc(other.Changes, func(change oracle.Change) bool {
 			expired := change.TTL != 0 && !hadWrongClock && other.reply != nil && other.returned+netsim.Time(change.TTL) < c.invoked

@@ -9,14 +9,14 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// ClockErrors returns the periods in which a wall clock was wrong.
-func ClockErrors(reports []netsim.FaultReport) []oracle.ClockError {
-	return OutvotedClockErrors(reports, 0)
+// ClockErrors returns the periods in which the wall clock of one of the nodes was wrong.
+func ClockErrors(reports []netsim.FaultReport, nodes int) []oracle.ClockError {
+	return OutvotedClockErrors(reports, nodes, 0)
 }
 
 // OutvotedClockErrors is like ClockErrors, and marks the errors of at most tolerated nodes as outvoted. It picks the
 // nodes with the largest errors.
-func OutvotedClockErrors(reports []netsim.FaultReport, tolerated int) (errors []oracle.ClockError) {
+func OutvotedClockErrors(reports []netsim.FaultReport, nodes, tolerated int) (errors []oracle.ClockError) {
 	var wrong []*netsim.FaultReport
 	for i := range reports {
 		if impact.ClockError(&reports[i]) > 0 {
@@ -32,10 +32,31 @@ func OutvotedClockErrors(reports []netsim.FaultReport, tolerated int) (errors []
 		}
 		errors = append(errors, oracle.ClockError{
 			From:     f.Began.Duration(),
-			To:       f.Ended.Duration(),
+			To:       endOfClockError(f, reports, nodes).Duration(),
 			Amount:   impact.ClockError(f).Duration(),
 			Outvoted: isOutvoted,
 		})
 	}
 	return errors
+}
+
+// endOfClockError returns when all nodes can know that the clock fault f has ended. If most clocks were wrong, a node that
+// is cut off at their correction keeps their time until it hears them again (SPEC §17).
+func endOfClockError(f *netsim.FaultReport, reports []netsim.FaultReport, nodes int) netsim.Time {
+	cuts := []netsim.FaultKind{netsim.Partition, netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause}
+	var wrong netsim.NodeSet
+	reconnected := f.Ended
+	for i := range reports {
+		switch other := &reports[i]; {
+		case other.Began > f.Ended || other.Ended < f.Ended:
+		case impact.ClockError(other) > 0:
+			wrong |= other.Effect.Nodes
+		case slices.Contains(cuts, other.Effect.Kind):
+			reconnected = max(reconnected, other.Ended)
+		}
+	}
+	if 2*wrong.Len() > nodes {
+		return reconnected
+	}
+	return f.Ended
 }

@@ -49,7 +49,7 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 		call.Unlogged = r.isUnlogged(i)
 		call.BeforeUpgrade = r.wasBeforeUpgrade(netsim.Time(call.Returned))
 	}
-	r.log.ClockErrors = faults.OutvotedClockErrors(r.faults, r.toleratedClocks())
+	r.log.ClockErrors = faults.OutvotedClockErrors(r.faults, r.Nodes, r.toleratedClocks())
 	v := r.checkFallbacks()
 	if v == nil {
 		v = r.consultOracle()
