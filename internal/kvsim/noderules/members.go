@@ -24,6 +24,20 @@ type MemberSearch struct {
 	endedIn *view.Configuration
 }
 
+// syncProgress records when a server last completed a sync, or had no records to sync.
+type syncProgress struct {
+	durable core.Position
+	at      netsim.Time
+}
+
+func updateSyncProgress(r *harness.Run, o *harness.Observation) {
+	s := o.Server
+	progress := harness.ProcessState[syncProgress](s)
+	if progress.at == 0 || s.Durable != progress.durable || s.Durable >= r.Output.Position {
+		*progress = syncProgress{durable: s.Durable, at: r.World.Now()}
+	}
+}
+
 // removeContacted removes the members to which the current step sends a Hello.
 func (q *MemberSearch) removeContacted(r *harness.Run) {
 	for send := range harness.SentBodies[*wire.Hello](r) {
@@ -35,8 +49,10 @@ var _ = define(harness.MembersRules, harness.Rule{
 	Name: "search.asks_all_members", Spec: 12, At: harness.AtUnready,
 	Description: "A node that learns that it is not a member contacts all members, regardless of its VIEW setting.",
 	Updates: harness.StateUpdates{
+		harness.AtUnready: updateSyncProgress,
 		harness.AtAdopt: func(_ *harness.Run, o *harness.Observation) {
 			*harness.ProcessState[MemberSearch](o.Server) = MemberSearch{}
+			*harness.ProcessState[syncProgress](o.Server) = syncProgress{}
 		},
 		harness.AtProbe: func(r *harness.Run, o *harness.Observation) {
 			if slices.Contains(r.Output.Probes, core.ProbeRollback) {
@@ -52,7 +68,8 @@ var _ = define(harness.MembersRules, harness.Rule{
 		q := harness.ProcessState[MemberSearch](s)
 		q.removeContacted(r)
 		heartbeat := netsim.Time(s.Settings.HeartbeatInterval)
-		if o.Server.HasFullDisk() || s.Times.Gap > 2*heartbeat {
+		diskHangs := now-harness.ProcessState[syncProgress](s).at >= netsim.Time(s.Settings.SuspectAfter) // it counts as full (§3)
+		if s.HasFullDisk() || diskHangs || s.Times.Gap > 2*heartbeat {
 			q.Since = now
 		}
 		if len(q.Pending) > 0 {
