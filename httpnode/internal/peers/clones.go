@@ -15,9 +15,9 @@ import (
 )
 
 // Two processes that start from copies of one data directory have the same address and incarnation. They would give
-// different writes the same sequence number, and vote twice. The state machine cannot tell them apart, so each request
-// and response names its process. When requests come from two processes of one incarnation, the receiver asks which of
-// them responds at the address, and rejects the other one from then on.
+// different writes the same sequence number, and vote twice. The state machine cannot distinguish them, so each request
+// and response names its process. When requests come from two processes of one incarnation, the receiver checks which
+// of them responds at the address, and rejects the other one from then on.
 //
 // A rejected process was heard before the other one responded. If it is still there to get the rejection, both ran at
 // the same time, so it stops, and reports back. Otherwise its request was merely delayed beyond a restart.

@@ -10,7 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// recentRestart describes a process that cannot tell whether a removal came before its start.
+// recentRestart describes a process that cannot know whether a removal came before its start.
 type recentRestart struct {
 	life       view.IncarnationID          // on its disk; zero once it must know that it has been a member
 	notices    map[wire.Stamp]netsim.Time  // when it has sent each notice
