@@ -99,10 +99,9 @@ func (r *Run) recordUnmount(nodes netsim.NodeSet) {
 
 // configureWithoutVolume adapts the settings of a node on a temporary disk. In half of the seeds, the first node has the
 // VIEW with which a cluster grows from one node, and all nodes name their cluster. The other seeds keep the default
-// settings, unless all initial members are empty, which nothing can distinguish from a new cluster.
+// settings, unless no initial member knows of the cluster, which nothing can distinguish from a first start.
 func (r *Run) configureWithoutVolume(server int, config *core.Config) {
-	areAllEmpty := netsim.FirstNodes(r.Cluster.NumInitialMembers())&^r.Impact.volumes.nodes == 0
-	if !areAllEmpty && r.Seed.Draw("expected cluster")%2 == 0 {
+	if r.initialMemberKnowsCluster() && r.Seed.Draw("expected cluster")%2 == 0 {
 		return
 	}
 	config.ExpectedCluster = uint64(r.Known.Cluster)
@@ -110,6 +109,13 @@ func (r *Run) configureWithoutVolume(server int, config *core.Config) {
 		config.View = r.Names[:1]
 		config.ShardCount = 0
 	}
+}
+
+// initialMemberKnowsCluster reports whether an initial member has always had its volume, and has synced a configuration.
+func (r *Run) initialMemberKnowsCluster() bool {
+	return slices.ContainsFunc(r.Servers[:r.Cluster.NumInitialMembers()], func(s *Server) bool {
+		return !r.Impact.volumes.nodes.Has(s.FaultTarget()) && s.syncedUnder != nil
+	})
 }
 
 // observeChangeOfVolume records that the process s runs on another disk than its predecessor old, if an Unmount fault has

@@ -383,6 +383,9 @@ func (s *Server) DurablyApplied() (durable causal.Coverage) {
 // ID returns the server's ID in the simulation.
 func (s *Server) ID() netsim.NodeID { return netsim.NodeID(s.Index) }
 
+// FaultTarget returns the node whose faults hit the server. It differs from ID only beyond netsim.MaxNodes servers.
+func (s *Server) FaultTarget() netsim.NodeID { return s.Run.hostOf(s.Index) }
+
 // IsWiped reports whether the disk was lost since the process last ran.
 func (s *Server) IsWiped() bool {
 	return s.Durable > 0 && s.Run.World.Appended(s.ID()) == 0 && s.Run.Impact.volumes.away[s.Index] != s
