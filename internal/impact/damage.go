@@ -139,6 +139,11 @@ func (d *Damage) addLinks(one, other netsim.NodeSet) {
 // None reports whether all servers and their links were intact.
 func (d *Damage) None() bool { return d.nodes == 0 && d.links == [netsim.MaxNodes]netsim.NodeSet{} }
 
+// Spares reports whether two servers and the links between them were intact.
+func (d *Damage) Spares(a, b netsim.NodeID) bool {
+	return !d.nodes.Has(a) && !d.nodes.Has(b) && !d.links[a].Has(b)
+}
+
 // Tolerable reports whether the damage can be charged to a set of nodes that tolerates accepts, so that all other
 // servers were intact and pairwise connected. Either end of a damaged link may be charged. If tolerates rejects a set,
 // it must reject its supersets too.

@@ -28,6 +28,18 @@ func TestTolerable(t *testing.T) {
 	}
 }
 
+func TestSpares(t *testing.T) {
+	damage := DamageDuring([]netsim.FaultReport{
+		{Effect: netsim.Fault{Kind: netsim.Block, Nodes: netsim.Nodes(0), Peers: netsim.Nodes(1)}, Ended: 2, Touched: 1},
+		{Effect: netsim.Fault{Kind: netsim.Pause, Nodes: netsim.Nodes(3)}, Ended: 2, Touched: 1},
+	}, 4, 1, 2)
+	for pair, want := range map[[2]netsim.NodeID]bool{{0, 2}: true, {0, 1}: false, {1, 0}: false, {2, 3}: false, {3, 2}: false} {
+		if got := damage.Spares(pair[0], pair[1]); got != want {
+			t.Errorf("Spares(%d, %d) = %t, want %t", pair[0], pair[1], got, want)
+		}
+	}
+}
+
 func TestUndetected(t *testing.T) {
 	var reports []netsim.FaultReport
 	for _, p := range [][2]netsim.Time{{95, 200}, {0, 100}, {30, 33}, {50, 100}, {55, 100}} {

@@ -1,11 +1,13 @@
 package noderules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -63,13 +65,17 @@ func (p *recentRestart) mustBeConfirmed(r *harness.Run, s *harness.Server) bool 
 	if p.leader == s.Life || p.responders[p.leader] {
 		return true
 	}
-	since := r.World.Now() - 2*netsim.Time(s.Settings.HeartbeatInterval)
+	now := r.World.Now()
+	since := now - 2*netsim.Time(s.Settings.HeartbeatInterval)
 	if p.leader == 0 || p.leaderSince > since {
 		return false
 	}
-	absent, undisturbed := r.UnreachableNodesSince(since)
-	leader := netsim.NodeID(r.Known.ServerOf(p.leader))
-	return undisturbed && !absent.Has(s.ID()) && !absent.Has(leader)
+	faults := r.World.Faults()
+	for f := range harness.PointersTo(faults) {
+		f.Ended = cmp.Or(f.Ended, now)
+	}
+	leader := r.Servers[r.Known.ServerOf(p.leader)]
+	return impact.DamageDuring(faults, netsim.MaxNodes, since, now).Spares(s.FaultTarget(), leader.FaultTarget())
 }
 
 var _ = define(harness.MembersRules, harness.Rule{
