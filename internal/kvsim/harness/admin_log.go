@@ -57,7 +57,13 @@ func (r *Run) isChangeInProgress(f *Call) bool {
 		return false
 	}
 	if at := c.MemberAt(f.Member); f.Request.Op == wire.OpRemove {
-		return at >= 0 && (c.Members[at].Leaving || c.Members[at].Draining) && c.Members[at].Joined < f.Index
+		if at < 0 {
+			return false
+		}
+		m := &c.Members[at]
+		// A leader that removes itself applies the last entry first, and keeps no configuration that would show it.
+		hasRemovedItself := m.Life != 0 && m.Life == f.Life && f.Process.deleted == f.Life
+		return (m.Leaving || m.Draining) && m.Joined < f.Index && !hasRemovedItself
 	}
 	return c.Reshard.Started == f.Index && c.Reshard.Phase == view.Copying
 }

@@ -30,6 +30,9 @@ func (s *Server) observeStep(outbox *shell.Outbox) {
 	if s.Former, s.Adopted = s.Adopted, s.Machine.Configuration(); s.Adopted != s.Former && s.Adopted != nil {
 		r.observeAdoptedConfig(s, outbox)
 	}
+	if s.Adopted == nil && slices.Contains(out.Probes, core.ProbeExcluded) {
+		s.deleted = s.FormerLife
+	}
 	leads := view.IncarnationID(s.Log.Leader) == s.Life
 	s.Leads, s.elected = leads, leads && !s.Leads
 	r.observeCauses(s)

@@ -42,6 +42,7 @@ type Server struct {
 	Chance     uint64 // random value for sampling checks; derived from the time, not from earlier steps
 	Life       view.IncarnationID
 	FormerLife view.IncarnationID  // incarnation before the step
+	deleted    view.IncarnationID  // the last incarnation that has applied its own deletion
 	Adopted    *view.Configuration // configuration after the step, or nil
 	Former     *view.Configuration // configuration before the step
 	hasLeaver  bool                // a member of Adopted is leaving
