@@ -40,10 +40,18 @@ func (q *quorums) update(r *run) {
 	lacksMajority := func(s view.Shard) bool {
 		return 2*len(slices.DeleteFunc(slices.Clone(s.Serving), isBroken)) <= len(s.Serving)
 	}
+	// After a change of owners, commands wait until the previous ones have sealed their log (SPEC §22, rule 22).
+	cannotBeSealed := func(log view.ShardLog) bool {
+		isHealthy := func(voter int) bool { return !isBroken(r.configuration.MemberOf(log.Voters[voter])) }
+		needsSeal := log.Stage == view.Closed && !log.Fixed && !log.Dead
+		return needsSeal && !r.configuration.IsQuorum(&log, isHealthy)
+	}
 	switch {
 	case r.configuration.AwaitsRestore(): // no keys are served until then; the rules on lag check its progress
 		q.since = 0
 	case isFlaky || slices.ContainsFunc(r.configuration.Shards, lacksMajority):
+		q.since = 0
+	case slices.ContainsFunc(r.configuration.Logs, cannotBeSealed):
 		q.since = 0
 	case q.since == 0 || broken&^q.broken != 0:
 		q.since = now
