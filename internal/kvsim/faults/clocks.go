@@ -43,20 +43,39 @@ func OutvotedClockErrors(reports []netsim.FaultReport, nodes, tolerated int) (er
 // endOfClockError returns when all nodes can know that the clock fault f has ended. If most clocks were wrong, a node that
 // is cut off at their correction keeps their time until it hears them again (SPEC §17).
 func endOfClockError(f *netsim.FaultReport, reports []netsim.FaultReport, nodes int) netsim.Time {
-	cuts := []netsim.FaultKind{netsim.Partition, netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause}
+	cutKinds := []netsim.FaultKind{netsim.Partition, netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause}
 	var wrong netsim.NodeSet
+	var cuts []netsim.FaultReport
 	reconnected := f.Ended
 	for i := range reports {
 		switch other := &reports[i]; {
 		case other.Began > f.Ended || other.Ended < f.Ended:
 		case impact.ClockError(other) > 0:
 			wrong |= other.Effect.Nodes
-		case slices.Contains(cuts, other.Effect.Kind):
+		case slices.Contains(cutKinds, other.Effect.Kind):
+			cuts = append(cuts, *other)
 			reconnected = max(reconnected, other.Ended)
 		}
 	}
-	if 2*wrong.Len() > nodes {
+	if 2*wrong.Len() > nodes && !allHearMajority(impact.DamageDuring(cuts, netsim.MaxNodes, f.Ended, f.Ended), nodes) {
 		return reconnected
 	}
 	return f.Ended
+}
+
+// allHearMajority reports whether each node has intact links to a majority, including itself.
+func allHearMajority(damage *impact.Damage, nodes int) bool {
+	nodes = min(nodes, netsim.MaxNodes)
+	for node := range netsim.NodeID(nodes) {
+		heard := 0
+		for peer := range netsim.NodeID(nodes) {
+			if damage.Spares(node, peer) {
+				heard++
+			}
+		}
+		if 2*heard <= nodes {
+			return false
+		}
+	}
+	return true
 }

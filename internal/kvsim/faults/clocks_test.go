@@ -11,15 +11,17 @@ func TestOnlyMajorityErrorOutlastsItsCorrection(t *testing.T) {
 	for _, test := range []struct {
 		name        string
 		wrongClocks int // of six
+		cutPeers    int
 		cutAt       netsim.Time
 		want        time.Duration
 	}{
-		{"majority", 4, netsim.Second, 5 * time.Second},
-		{"half", 3, netsim.Second, 2 * time.Second},
-		{"cut after the correction", 4, 3 * netsim.Second, 2 * time.Second},
+		{"majority", 4, 3, netsim.Second, 5 * time.Second},
+		{"half", 3, 3, netsim.Second, 2 * time.Second},
+		{"cut from a minority", 4, 2, netsim.Second, 2 * time.Second},
+		{"cut after the correction", 4, 3, 3 * netsim.Second, 2 * time.Second},
 	} {
 		skew := netsim.Fault{Kind: netsim.Skew, Nodes: netsim.FirstNodes(test.wrongClocks), Amount: netsim.Second}
-		cut := netsim.Fault{Kind: netsim.Isolate, Nodes: netsim.Nodes(5)}
+		cut := netsim.Fault{Kind: netsim.Isolate, Nodes: netsim.Nodes(5), Peers: netsim.FirstNodes(test.cutPeers)}
 		got := ClockErrors([]netsim.FaultReport{
 			{Effect: skew, Ended: 2 * netsim.Second, Touched: 1},
 			{Effect: cut, Began: test.cutAt, Ended: 5 * netsim.Second, Touched: 1},

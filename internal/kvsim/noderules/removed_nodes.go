@@ -74,6 +74,7 @@ func (p *recentRestart) mustBeConfirmed(r *harness.Run, s *harness.Server) bool 
 	for f := range harness.PointersTo(faults) {
 		f.Ended = cmp.Or(f.Ended, now)
 	}
+	faults = slices.DeleteFunc(faults, func(f netsim.FaultReport) bool { return impact.ClockError(&f) > 0 })
 	leader := r.Servers[r.Known.ServerOf(p.leader)]
 	return impact.DamageDuring(faults, netsim.MaxNodes, since, now).Spares(s.FaultTarget(), leader.FaultTarget())
 }
