@@ -27,6 +27,15 @@ func (m *Machine) LogStatus() consensus.Status {
 	return m.raft.Status()
 }
 
+// NextVoters returns the voters that the configuration log will have if all of this node's entries are committed. The
+// caller must not modify them.
+func (m *Machine) NextVoters() []consensus.ID {
+	if m.raft.Log == nil {
+		return nil
+	}
+	return m.raft.NextVoters()
+}
+
 // LogEntry returns the entry of the configuration log at index, or nil for an entry internal to Raft. It returns
 // false if this node does not have the entry, or has compacted it.
 func (m *Machine) LogEntry(index uint64) (view.Entry, bool) {

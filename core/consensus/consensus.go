@@ -272,7 +272,7 @@ func (l *Log) hasUncommittedProposal(data []byte) bool {
 // hasPendingChange reports whether this leader's log may contain an uncommitted change of voters. The leader appends
 // nothing until that change commits, since any later entry would be committed by a majority of the previous voters.
 func (l *Log) hasPendingChange() bool {
-	return l.IsLeader() && (l.pendingChangeIndex == unknownLastIndex || !slices.Equal(l.nextVoters(), l.status.Voters))
+	return l.IsLeader() && (l.pendingChangeIndex == unknownLastIndex || !slices.Equal(l.NextVoters(), l.status.Voters))
 }
 
 // HasReady reports whether Ready may have output.

@@ -90,7 +90,7 @@ func (l *Log) deadAndSurvivingVoters() (dead, rest []ID) {
 	if len(l.storage.dead) == 0 || !l.status.Settled {
 		return nil, nil
 	}
-	return splitVotersIfHalfDead(l.status.Voters, l.nextVoters(), l.IsDead)
+	return splitVotersIfHalfDead(l.status.Voters, l.NextVoters(), l.IsDead)
 }
 
 // splitVotersIfHalfDead divides the Raft voters into dead ones and survivors, for deadAndSurvivingVoters. voters are
@@ -123,8 +123,8 @@ func splitVotersIfHalfDead(voters, next []ID, isDead func(ID) bool) (dead, rest 
 	return dead, rest
 }
 
-// nextVoters returns the voters after all entries in the log are committed.
-func (l *Log) nextVoters() []ID {
+// NextVoters returns the voters after all entries in the log are committed. The caller must not modify them.
+func (l *Log) NextVoters() []ID {
 	next := l.status.Voters
 	for _, e := range l.storage.entries[max(l.status.Applied, l.storage.base.index)-l.storage.base.index:] {
 		if e.GetType() != pb.EntryConfChange {

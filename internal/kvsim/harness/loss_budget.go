@@ -121,12 +121,16 @@ func (l *loss) spares(life view.IncarnationID) bool {
 }
 
 // keepsConfigurationLog reports whether a spared node has the cluster on its disk, and the log keeps a quorum. That must
-// hold for the newest voters, and for those that the spared nodes know.
+// hold for the newest voters, for those that the spared nodes know, and after a removal that these may yet commit.
 func (l *loss) keepsConfigurationLog() bool {
 	var newest, newestSpared *Server
 	for _, s := range l.run.Servers {
 		if len(s.Log.Voters) == 0 {
 			continue
+		}
+		next := s.Machine.NextVoters()
+		if len(next) < len(s.Log.Voters) && l.spares(s.Life) && !l.sparesMajorityOf(next) {
+			return false
 		}
 		if newest == nil || s.Log.Applied > newest.Log.Applied {
 			newest = s
@@ -136,6 +140,17 @@ func (l *loss) keepsConfigurationLog() bool {
 		}
 	}
 	return newestSpared != nil && l.keepsQuorumOf(&newest.Log) && l.keepsQuorumOf(&newestSpared.Log)
+}
+
+// sparesMajorityOf reports whether more than half of voters are spared.
+func (l *loss) sparesMajorityOf(voters []consensus.ID) bool {
+	spared := 0
+	for _, id := range voters {
+		if l.spares(view.IncarnationID(id)) {
+			spared++
+		}
+	}
+	return 2*spared > len(voters)
 }
 
 // keepsQuorumOf reports whether a majority of a log's voters is spared, even if its lost learners are being promoted.
