@@ -56,11 +56,13 @@ func (l *keyLister) lacksKnownWrites() bool {
 	return l.lacksWrites(&l.servedShard.Slots, l.missed.Vector) || l.missed.Epoch > l.configuration.Epoch
 }
 
-// lacksWritesOfUpOwners reports whether an owner that is up may have a write that is missing here.
+// lacksWritesOfUpOwners reports whether an owner that is up may have a write that is missing here. An owner
+// whose disk hangs counts as down, since it can neither send the write nor serve the listing.
 func (l *keyLister) lacksWritesOfUpOwners() bool {
 	for i := range l.sources {
 		s := &l.sources[i]
-		if !l.detector.Up(s.member) {
+		diskHangs := l.monitor != nil && l.monitor.HasHangingDisk(s.member)
+		if !l.detector.Up(s.member) || diskHangs {
 			continue
 		}
 		p := &l.peers[s.member]

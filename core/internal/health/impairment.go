@@ -14,6 +14,7 @@ const (
 	Margin = 2
 
 	indirect    = Margin         // it reaches a quorum of its shard only through relays
+	hangingDisk = 5              // syncs or reads take two heartbeat intervals or more
 	slowestDisk = 8              // with the default heartbeat interval, syncs take 8 s or more
 	lossy       = 6              // its messages get lost
 	shortMemory = lossy + Margin // it rejects writes
@@ -124,6 +125,11 @@ func (m *Monitor) IsWorseThanAnyPeer() bool { return m.worse }
 func (m *Monitor) HasSlowDisk(member int) bool {
 	report := m.Report(member)
 	return report != nil && (m.peers[member].Neighbor || member == m.self || report.Outranked) && report.SyncLatency >= m.config.latencyOf(Margin)
+}
+
+// HasHangingDisk reports whether the disk of a member is so slow that a state transfer from it may time out.
+func (m *Monitor) HasHangingDisk(member int) bool {
+	return m.HasSlowDisk(member) && m.Report(member).SyncLatency >= m.config.latencyOf(hangingDisk)
 }
 
 // IsShortOfMemory reports whether a member, which may be this node, rejects writes for lack of memory. The slowest
