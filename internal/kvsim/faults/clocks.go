@@ -46,7 +46,6 @@ func endOfClockError(f *netsim.FaultReport, reports []netsim.FaultReport, nodes 
 	cutKinds := []netsim.FaultKind{netsim.Partition, netsim.Isolate, netsim.Block, netsim.Clog, netsim.Pause}
 	var wrong netsim.NodeSet
 	var cuts []netsim.FaultReport
-	reconnected := f.Ended
 	for i := range reports {
 		switch other := &reports[i]; {
 		case other.Began > f.Ended || other.Ended < f.Ended:
@@ -54,13 +53,18 @@ func endOfClockError(f *netsim.FaultReport, reports []netsim.FaultReport, nodes 
 			wrong |= other.Effect.Nodes
 		case slices.Contains(cutKinds, other.Effect.Kind):
 			cuts = append(cuts, *other)
-			reconnected = max(reconnected, other.Ended)
 		}
 	}
-	if 2*wrong.Len() > nodes && !allHearMajority(impact.DamageDuring(cuts, netsim.MaxNodes, f.Ended, f.Ended), nodes) {
-		return reconnected
+	end := f.Ended
+	if 2*wrong.Len() <= nodes {
+		return end
 	}
-	return f.Ended
+	slices.SortFunc(cuts, func(a, b netsim.FaultReport) int { return cmp.Compare(a.Ended, b.Ended) })
+	for len(cuts) > 0 && !allHearMajority(impact.DamageDuring(cuts, netsim.MaxNodes, end, end), nodes) {
+		end = cuts[0].Ended
+		cuts = cuts[1:]
+	}
+	return end
 }
 
 // allHearMajority reports whether each node has intact links to a majority, including itself.

@@ -22,8 +22,10 @@ func TestOnlyMajorityErrorOutlastsItsCorrection(t *testing.T) {
 	} {
 		skew := netsim.Fault{Kind: netsim.Skew, Nodes: netsim.FirstNodes(test.wrongClocks), Amount: netsim.Second}
 		cut := netsim.Fault{Kind: netsim.Isolate, Nodes: netsim.Nodes(5), Peers: netsim.FirstNodes(test.cutPeers)}
+		harmless := netsim.Fault{Kind: netsim.Block, Nodes: netsim.Nodes(3), Peers: netsim.Nodes(4)}
 		got := ClockErrors([]netsim.FaultReport{
 			{Effect: skew, Ended: 2 * netsim.Second, Touched: 1},
+			{Effect: harmless, Ended: 9 * netsim.Second, Touched: 1},
 			{Effect: cut, Began: test.cutAt, Ended: 5 * netsim.Second, Touched: 1},
 		}, 6)
 		if len(got) != 1 || got[0].To != test.want {
