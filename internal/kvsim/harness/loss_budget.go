@@ -128,10 +128,6 @@ func (l *loss) keepsConfigurationLog() bool {
 		if len(s.Log.Voters) == 0 {
 			continue
 		}
-		next := s.Machine.NextVoters()
-		if len(next) < len(s.Log.Voters) && l.spares(s.Life) && !l.sparesMajorityOf(next) {
-			return false
-		}
 		if newest == nil || s.Log.Applied > newest.Log.Applied {
 			newest = s
 		}
@@ -139,7 +135,23 @@ func (l *loss) keepsConfigurationLog() bool {
 			newestSpared = s
 		}
 	}
-	return newestSpared != nil && l.keepsQuorumOf(&newest.Log) && l.keepsQuorumOf(&newestSpared.Log)
+	if newestSpared == nil {
+		return false
+	}
+	return l.keepsQuorumOf(&newest.Log) && l.keepsQuorumOf(&newestSpared.Log) && l.survivesRemovalsAfter(newest.Log.Applied)
+}
+
+// survivesRemovalsAfter reports whether the log would keep a majority after each pending removal of a voter, at the
+// spared nodes whose logs extend beyond index.
+func (l *loss) survivesRemovalsAfter(index uint64) bool {
+	for _, s := range l.run.Servers {
+		next := s.Machine.NextVoters()
+		removesVoter := s.Log.Last > index && len(next) < len(s.Log.Voters)
+		if removesVoter && l.spares(s.Life) && !l.sparesMajorityOf(next) {
+			return false
+		}
+	}
+	return true
 }
 
 // sparesMajorityOf reports whether more than half of voters are spared.
