@@ -22,8 +22,8 @@ func (l *keyLister) suspectMissingKeys() { l.mayLackKeys = true }
 
 // mayBeMissingKeys reports whether a listing could be incomplete because this node dropped writes while it was out of
 // space. While it is out of space it cannot catch up, so it needs every write that the client or another owner is known
-// to have. Afterwards it needs only the writes of the owners that are up, and the request waits for its own
-// dependencies as usual.
+// to have. Afterwards it needs only the writes of the owners that can send them, and the request waits for its
+// own dependencies as usual.
 func (l *keyLister) mayBeMissingKeys(c *call) bool {
 	if !l.mayLackKeys { // the common case
 		return false
@@ -57,7 +57,7 @@ func (l *keyLister) lacksKnownWrites() bool {
 }
 
 // lacksWritesOfUpOwners reports whether an owner that is up may have a write that is missing here. An owner
-// whose disk hangs counts as down, since it can neither send the write nor serve the listing.
+// whose disk hangs counts as down, since it may be unable to send the write or to serve the listing.
 func (l *keyLister) lacksWritesOfUpOwners() bool {
 	for i := range l.sources {
 		s := &l.sources[i]
