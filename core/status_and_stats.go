@@ -178,6 +178,8 @@ type Stats struct {
 	Voters   int             // number of Raft voters
 	VotersUp int             // number of Raft voters presumed up
 
+	VotersLost bool // too many of the voters that this node knows have lost their data; a leader proves that it lags
+
 	LoadWaits  int // requests, pulls and other work that wait for cold values or pin them
 	PinnedKeys int // keys whose values this work keeps resident
 	Unreadable int // keys with an unreadable record; one that is overwritten counts until its next retry
@@ -244,6 +246,7 @@ func (m *Machine) addLogStats(f *Stats) {
 		f.Leader = m.addressOf(leader)
 	}
 	f.Voters = len(status.Voters)
+	f.VotersLost = status.Lost
 	for _, id := range status.Voters {
 		if i := m.configuration.MemberOf(view.IncarnationID(id)); i >= 0 && m.IsMemberUp(i) {
 			f.VotersUp++

@@ -76,6 +76,8 @@ tests:
       - {series: 'sequitur_voters_up{job="sequitur-split", instance="b"}', values: 1x3}
       - {series: 'sequitur_voters{job="sequitur-split", instance="c"}', values: 3x3}
       - {series: 'sequitur_voters_up{job="sequitur-split", instance="c"}', values: 2x3}
+      - {series: 'sequitur_leader{job="sequitur-split", instance="b"}', values: 0x3}
+      - {series: 'sequitur_leader{job="sequitur-split", instance="c"}', values: 1x3}
     alert_rule_test:
       - alertname: SequiturMajorityLost
         eval_time: 3m
@@ -84,6 +86,21 @@ tests:
             exp_annotations:
               summary: No node of sequitur-half reaches a majority of the voters
               runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#lost-majority
+
+  - name: a node with an outdated list of voters does not hide the loss of the majority
+    interval: 1m
+    input_series:
+      - {series: 'sequitur_voters{job="sequitur", instance="current"}', values: 3x3}
+      - {series: 'sequitur_voters_up{job="sequitur", instance="current"}', values: 1x3}
+      - {series: 'sequitur_leader{job="sequitur", instance="current"}', values: 0x3}
+      - {series: 'sequitur_voters{job="sequitur", instance="outdated"}', values: 3x3}
+      - {series: 'sequitur_voters_up{job="sequitur", instance="outdated"}', values: 2x3}
+      - {series: 'sequitur_leader{job="sequitur", instance="outdated"}', values: 0x3}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="SequiturMajorityLost", alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{job="sequitur"}', value: 1}
 
   - name: the early warnings ignore nodes without limits, and memory that idempotency records will release
     interval: 1m

@@ -1785,6 +1785,11 @@ components:
         epoch: {type: integer, description: The version of the configuration.}
         leader: {type: string, description: The leader of the configuration log. Empty if unknown.}
         voters: {type: integer}
+        voters-lost:
+          type: boolean
+          description: >-
+            Too many of the voters that this node knows have lost their data. If another node knows a leader, this one
+            only lags behind.
         shard-id: {type: string, description: Empty if the node has no shard.}
         shard-count: {type: integer}
         shard-leader: {type: boolean, description: "The node is the leader of its shard's log, and has a quorum."}

@@ -42,6 +42,7 @@ type Status struct {
 	Members []MemberStatus    `json:"members"`
 
 	LeadsShard bool `json:"shard-leader"` // the node is the leader of its shard's log, and has a quorum
+	VotersLost bool `json:"voters-lost"`  // too many of the voters that it knows have lost their data
 
 	Problems []ProblemStatus `json:"problems"` // the faults of links, disks and shards that the node observes
 
@@ -145,6 +146,7 @@ func (n *Node) statusOf(s *statsSnapshot) Status {
 		Epoch:              s.epoch,
 		Leader:             s.Leader,
 		Voters:             s.Voters,
+		VotersLost:         s.VotersLost,
 		Shards:             s.shards,
 		Replica:            uint32(s.replica),
 		Keys:               s.Keys,

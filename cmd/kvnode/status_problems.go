@@ -61,7 +61,7 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 		return p.Kind == core.ProblemSlowDisk && isRemoved
 	})
 	for i := range merged {
-		if merged[i].Kind == core.ProblemNoQuorum && slices.ContainsFunc(nodes, reportsLostMajority) {
+		if merged[i].Kind == core.ProblemNoQuorum && hasLostMajority(nodes) {
 			merged[i].Text += "; too many voters have lost their data: unless their disks can be brought back, stop all nodes and run kvnode recover"
 		}
 	}
@@ -69,9 +69,22 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 	return merged
 }
 
-// reportsLostMajority reports whether a node cannot join because too many voters have lost their data.
-func reportsLostMajority(n nodeStatus) bool {
-	return n.Status != nil && strings.Contains(n.Status.Obstacle, "too many have lost their data")
+// hasLostMajority reports whether too many voters have lost their data. A joining node says so, unless it has reached a
+// member whose list of voters is outdated. The other members then know it, and none has a leader.
+func hasLostMajority(nodes []nodeStatus) bool {
+	isLost := false
+	hasLeader := false
+	for _, n := range nodes {
+		if n.Status == nil {
+			continue
+		}
+		if strings.Contains(n.Status.Obstacle, "too many have lost their data") {
+			return true
+		}
+		isLost = isLost || n.Status.VotersLost
+		hasLeader = hasLeader || n.Status.Leader != ""
+	}
+	return isLost && !hasLeader
 }
 
 // problemMixedSettings is the kind of problem that settingProblems finds. No single node can observe it.

@@ -142,13 +142,23 @@ func TestSpareWarningsWithColdValues(t *testing.T) {
 }
 
 func TestNoQuorumLeadsToRecover(t *testing.T) {
-	for obstacle, want := range map[string]bool{"missing: b:1, c:1, permanently: too many have lost their data": true, "missing: c:1": false} {
+	for name, test := range map[string]struct {
+		leader string // at the node without a quorum
+		other  httpnode.Status
+		want   bool
+	}{
+		"a joining node knows of the loss": {other: httpnode.Status{Obstacle: "permanently: too many have lost their data"}, want: true},
+		"a voter is down":                  {other: httpnode.Status{Obstacle: "missing: c:1"}},
+		"only a member knows of the loss":  {other: httpnode.Status{VotersLost: true}, want: true},
+		"that member lags behind a leader": {leader: "a:1", other: httpnode.Status{VotersLost: true}},
+	} {
+		noQuorum := []httpnode.ProblemStatus{{Kind: "no-quorum", Shard: "1"}}
 		problems := mergeProblems([]nodeStatus{
-			{Address: "a:1", Status: &httpnode.Status{Problems: []httpnode.ProblemStatus{{Kind: "no-quorum", Shard: "1"}}}},
-			{Address: "b:1", Status: &httpnode.Status{Obstacle: obstacle}},
+			{Address: "a:1", Status: &httpnode.Status{Leader: test.leader, Problems: noQuorum}},
+			{Address: "b:1", Status: &test.other},
 		})
-		if line := problems[0].line(); strings.Contains(line, "kvnode recover") != want {
-			t.Errorf("%s: got %q", obstacle, line)
+		if line := problems[0].line(); strings.Contains(line, "kvnode recover") != test.want {
+			t.Errorf("%s: got %q", name, line)
 		}
 	}
 }

@@ -14,7 +14,10 @@ groups:
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#lost-majority
 
       - alert: SequiturMajorityLost
-        expr: max by (job) (sequitur_voters_up / (sequitur_voters > 0)) <= 0.5
+        # A node with an outdated list of voters may see a majority, but cannot become the leader.
+        expr: >-
+          max by (job) (sequitur_voters_up / (sequitur_voters > 0)) <= 0.5
+          or (min by (job) (sequitur_voters_up / (sequitur_voters > 0)) <= 0.5 and max by (job) (sequitur_leader) == 0)
         for: 2m
         labels: {severity: critical}
         annotations:

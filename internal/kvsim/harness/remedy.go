@@ -47,7 +47,11 @@ func (r *Run) reasonToRecover() string {
 // reportsLostQuorum reports whether the configuration log has no leader, and cannot get one by the account of the
 // remaining members.
 func (r *Run) reportsLostQuorum() bool {
-	members := slices.DeleteFunc(slices.Clone(r.Servers), func(s *Server) bool { return !r.IsMember(s.Index) || len(s.Log.Voters) == 0 })
+	members := slices.DeleteFunc(slices.Clone(r.Servers), func(s *Server) bool {
+		// The operator cannot see the newest configuration if only lost disks had it.
+		isMember := !r.IsDead(s.Index) && s.Adopted != nil && s.Adopted.MemberOf(s.Life) >= 0
+		return !isMember || len(s.Log.Voters) == 0
+	})
 	if slices.ContainsFunc(members, func(s *Server) bool { return s.Leads }) {
 		return false
 	}
