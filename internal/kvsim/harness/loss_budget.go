@@ -138,15 +138,16 @@ func (l *loss) keepsConfigurationLog() bool {
 	if newestSpared == nil {
 		return false
 	}
-	return l.keepsQuorumOf(&newest.Log) && l.keepsQuorumOf(&newestSpared.Log) && l.survivesRemovalsAfter(newest.Log.Applied)
+	return l.keepsQuorumOf(&newest.Log) && l.keepsQuorumOf(&newestSpared.Log) && l.survivesRemovalsAfter(&newest.Log)
 }
 
 // survivesRemovalsAfter reports whether the log would keep a majority after each pending removal of a voter, at the
-// spared nodes whose logs extend beyond index.
-func (l *loss) survivesRemovalsAfter(index uint64) bool {
+// spared nodes whose logs extend the entries that newest has applied.
+func (l *loss) survivesRemovalsAfter(newest *consensus.Status) bool {
 	for _, s := range l.run.Servers {
 		next := s.Machine.NextVoters()
-		removesVoter := s.Log.Last > index && len(next) < len(s.Log.Voters)
+		isOvertaken := s.Log.Last <= newest.Applied || s.Log.LastTerm < newest.LastTerm
+		removesVoter := !isOvertaken && len(next) < len(s.Log.Voters)
 		if removesVoter && l.spares(s.Life) && !l.sparesMajorityOf(next) {
 			return false
 		}
