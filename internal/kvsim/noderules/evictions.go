@@ -129,13 +129,15 @@ var _ = define(harness.MembersRules, harness.Rule{
 
 var _ = define(harness.MembersRules, harness.Rule{
 	Name: "evicted.has_no_vote", Spec: 12, Scenario: evictionScenario, At: harness.AtStep, Only: replacesMembers,
-	Description: "A member that still has its data is evicted only after it has lost its vote in the configuration log.",
+	Description: "A member that has never lost its data is evicted only after it has lost its vote in the configuration log.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		a := harness.ProcessState[AppendedEviction](o.Server)
 		if a.Under == nil || !slices.Contains(o.Server.Log.Voters, consensus.ID(a.Life)) {
 			return nil
 		}
-		if evicted := r.Servers[r.Known.ServerOf(a.Life)]; evicted.Life == a.Life {
+		// The join request of a successor marks a voter as dead, and the log no longer counts on its vote (SPEC §11).
+		evicted := r.Servers[r.Known.ServerOf(a.Life)]
+		if evicted.Life == a.Life && !r.Known.HasSuccessor(a.Life) {
 			return fmt.Errorf("%s evicts %s, which is still a voter of the configuration log", r.Names[o.Server.Index], r.Names[evicted.Index])
 		}
 		return nil
