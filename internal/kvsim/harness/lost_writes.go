@@ -133,7 +133,8 @@ func (r *Run) HasLostWriteOf(request core.RequestID, response *shell.Response, a
 // HasWrittenSince reports whether an incarnation has made a write since a time. One that was removed may not know that.
 func (g *Knowledge) HasWrittenSince(life view.IncarnationID, since netsim.Time) bool {
 	for dot, w := range g.AllWrites {
-		if w.Made >= since && g.Replica(dot.Replica).Life == life {
+		of := g.Replica(dot.Replica) // nil if the configuration that assigned it is lost
+		if w.Made >= since && of != nil && of.Life == life {
 			return true
 		}
 	}
