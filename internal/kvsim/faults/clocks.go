@@ -40,6 +40,10 @@ func OutvotedClockErrors(reports []netsim.FaultReport, nodes, tolerated int) (er
 	return errors
 }
 
+// timeToHearClocks is how long a node needs to get the members' clocks after a cut: it requests them once in each default
+// heartbeat interval, and the responses may come from another region.
+const timeToHearClocks = 750 * netsim.Millisecond
+
 // endOfClockError returns when all nodes can know that the clock fault f has ended. If most clocks were wrong, a node that
 // is cut off at their correction keeps their time until it hears them again (SPEC §17).
 func endOfClockError(f *netsim.FaultReport, reports []netsim.FaultReport, nodes int) netsim.Time {
@@ -64,7 +68,10 @@ func endOfClockError(f *netsim.FaultReport, reports []netsim.FaultReport, nodes 
 		end = cuts[0].Ended
 		cuts = cuts[1:]
 	}
-	return end
+	if end == f.Ended {
+		return end
+	}
+	return end + timeToHearClocks
 }
 
 // allHearMajority reports whether each node has intact links to a majority, including itself.

@@ -15,7 +15,7 @@ func TestOnlyMajorityErrorOutlastsItsCorrection(t *testing.T) {
 		cutAt       netsim.Time
 		want        time.Duration
 	}{
-		{"majority", 4, 3, netsim.Second, 5 * time.Second},
+		{"majority", 4, 3, netsim.Second, 5750 * time.Millisecond},
 		{"half", 3, 3, netsim.Second, 2 * time.Second},
 		{"cut from a minority", 4, 2, netsim.Second, 2 * time.Second},
 		{"cut after the correction", 4, 3, 3 * netsim.Second, 2 * time.Second},
