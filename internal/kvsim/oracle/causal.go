@@ -13,6 +13,10 @@ import (
 func (a *historyChecker) checkCausalOrder() *Violation {
 	history := checker.History{Exact: true}
 	var calls []int // by operation of the history
+	lastSession := 0
+	for i := range a.Calls {
+		lastSession = max(lastSession, a.Calls[i].Session)
+	}
 	for _, e := range a.events {
 		c := &a.Calls[e.result]
 		o := checker.Operation{Session: c.Session, Outcome: checker.Acknowledged, Transaction: e.index + 1, Invoked: int64(c.Invoked), Returned: int64(c.Returned)}
@@ -21,6 +25,10 @@ func (a *historyChecker) checkCausalOrder() *Violation {
 		}
 		if len(e.calls) > 0 && a.Calls[e.calls[0]].Name != c.Name { // a later operation resolved it, so it is in no one place of a session
 			o.Outcome, o.Session = checker.Indeterminate, a.Calls[e.calls[0]].Session
+		}
+		if a.mayHaveRunInLaterSession(e) {
+			lastSession++
+			o.Outcome, o.Session = checker.Indeterminate, lastSession
 		}
 		for _, v := range e.observed {
 			if base := a.findRegisterWrite(&v); base != nil && c.Changes == nil && !c.Torn {
@@ -51,6 +59,16 @@ func (a *historyChecker) checkCausalOrder() *Violation {
 		v.Call = calls[verdict.Read]
 	}
 	return v
+}
+
+// mayHaveRunInLaterSession reports whether the attempt of e that took effect may be a retry from another session, which
+// lacks the dependencies of the first attempt.
+func (a *historyChecker) mayHaveRunInLaterSession(e *event) bool {
+	return slices.ContainsFunc(e.calls, func(i int) bool {
+		c := &a.Calls[i]
+		mayHaveRun := i <= e.result && !c.Replayed && c.Status != Rejected && c.Status != Reused
+		return mayHaveRun && c.Session != a.Calls[e.calls[0]].Session
+	})
 }
 
 // isRegisterWrite reports whether checkCausalOrder can treat w as a write to a register: w must replace the whole

@@ -155,7 +155,21 @@ func readCases() []testCase {
 		{name: "a torn page misses a plain write of its session", history: history(send(0, put("a", put1)), read(0, "a", "", "b", "").with(torn)), rule: ruleStale},
 		{name: "two orders of concurrent writes", rule: ruleCausal, history: history(send(0, put("k", put1)).at(1, 2), send(1, put("k", put2)).at(1, 2),
 			read(2, "k", put1), read(2, "k", put2), read(3, "k", put2), read(3, "k", put1))},
+		{name: "a retry in a new session has no dependencies", history: retriedInSession(1)},
+		{name: "a retry in the same session keeps them", history: retriedInSession(0), rule: ruleStale},
 	}
+}
+
+// retriedInSession returns a history in which a reader sees a retried write, but not the one before its first attempt.
+func retriedInSession(session int) *History {
+	return history(
+		send(0, put("a", put1)),
+		send(0, put("a", put2)),
+		send(0, put("b", put1)).id("x").ends(Unknown),
+		send(session, put("b", put1)).id("x").ends(Unknown),
+		read(2, "b", put1),
+		read(2, "a", put1),
+	)
 }
 
 func durabilityCases() []testCase {
