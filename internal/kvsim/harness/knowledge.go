@@ -260,18 +260,6 @@ func (g *Knowledge) addIncarnation(incarnation view.IncarnationID, server int) {
 	}
 }
 
-// HasSuccessor reports whether the server of an incarnation has begun a later one. The earlier one can still run again, if
-// its volume returns or a false sync undoes the new start.
-func (g *Knowledge) HasSuccessor(incarnation view.IncarnationID) bool {
-	server := g.ServerOf(incarnation)
-	for _, record := range slices.Backward(g.incarnations) {
-		if record.server == server {
-			return record.life != incarnation
-		}
-	}
-	return false
-}
-
 // ServerOf returns the server of a current or past incarnation, or -1.
 func (g *Knowledge) ServerOf(incarnation view.IncarnationID) int {
 	for i := range g.incarnations {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -52,6 +53,7 @@ type deliveryLink struct {
 type Delivery struct {
 	Last       harness.Moment // at the receiver
 	EndOfPause netsim.Time    // of the last pause that was as long as the receiver's ReplaceAfter
+	Replaced   bool           // the receiver has got the join request of a successor
 }
 
 func recordDelivery(r *harness.Run, o *harness.Observation) {
@@ -67,6 +69,12 @@ func recordDelivery(r *harness.Run, o *harness.Observation) {
 	}
 	d.Last = o.Server.Now()
 	harness.SetMapEntry(all, link, d)
+	if enter, ok := harness.ReceivedBody[*wire.Enter](r); ok {
+		link.from = enter.Instead
+		d = (*all)[link]
+		d.Replaced = true
+		harness.SetMapEntry(all, link, d)
+	}
 }
 
 var _ = define(harness.MembersRules, harness.Rule{
@@ -129,15 +137,16 @@ var _ = define(harness.MembersRules, harness.Rule{
 
 var _ = define(harness.MembersRules, harness.Rule{
 	Name: "evicted.has_no_vote", Spec: 12, Scenario: evictionScenario, At: harness.AtStep, Only: replacesMembers,
-	Description: "A member that has never lost its data is evicted only after it has lost its vote in the configuration log.",
+	Description: "A member that is not known to be dead is evicted only after it has lost its vote in the configuration log.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		a := harness.ProcessState[AppendedEviction](o.Server)
 		if a.Under == nil || !slices.Contains(o.Server.Log.Voters, consensus.ID(a.Life)) {
 			return nil
 		}
 		// The join request of a successor marks a voter as dead, and the log no longer counts on its vote (SPEC §11).
+		isDead := (*harness.RunState[Deliveries](r))[deliveryLink{a.Life, o.Server.Index}].Replaced
 		evicted := r.Servers[r.Known.ServerOf(a.Life)]
-		if evicted.Life == a.Life && !r.Known.HasSuccessor(a.Life) {
+		if evicted.Life == a.Life && !isDead {
 			return fmt.Errorf("%s evicts %s, which is still a voter of the configuration log", r.Names[o.Server.Index], r.Names[evicted.Index])
 		}
 		return nil
