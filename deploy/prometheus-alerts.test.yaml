@@ -84,7 +84,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: sequitur-half, severity: critical}
             exp_annotations:
-              summary: No node of sequitur-half reaches a majority of the voters
+              summary: The voters of sequitur-half have no working majority
               runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#lost-majority
 
   - name: a node with an outdated list of voters does not hide the loss of the majority

@@ -41,8 +41,8 @@ type Status struct {
 	Have    map[string]uint64 `json:"have"` // the applied vector: the last sequence number, by replica id
 	Members []MemberStatus    `json:"members"`
 
-	LeadsShard bool `json:"shard-leader"` // the node is the leader of its shard's log, and has a quorum
 	VotersLost bool `json:"voters-lost"`  // too many of the voters that it knows have lost their data
+	LeadsShard bool `json:"shard-leader"` // the node is the leader of its shard's log, and has a quorum
 
 	Problems []ProblemStatus `json:"problems"` // the faults of links, disks and shards that the node observes
 

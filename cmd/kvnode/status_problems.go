@@ -70,21 +70,22 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 }
 
 // hasLostMajority reports whether too many voters have lost their data. A joining node says so, unless it has reached a
-// member whose list of voters is outdated. The other members then know it, and none has a leader.
+// member whose list of voters is outdated. Another member then knows it, and all nodes report that there is no leader.
 func hasLostMajority(nodes []nodeStatus) bool {
 	isLost := false
-	hasLeader := false
+	mayHaveLeader := false
 	for _, n := range nodes {
 		if n.Status == nil {
+			mayHaveLeader = true
 			continue
 		}
 		if strings.Contains(n.Status.Obstacle, "too many have lost their data") {
 			return true
 		}
 		isLost = isLost || n.Status.VotersLost
-		hasLeader = hasLeader || n.Status.Leader != ""
+		mayHaveLeader = mayHaveLeader || n.Status.Leader != ""
 	}
-	return isLost && !hasLeader
+	return isLost && !mayHaveLeader
 }
 
 // problemMixedSettings is the kind of problem that settingProblems finds. No single node can observe it.

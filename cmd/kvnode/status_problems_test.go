@@ -145,18 +145,24 @@ func TestNoQuorumLeadsToRecover(t *testing.T) {
 	for name, test := range map[string]struct {
 		leader string // at the node without a quorum
 		other  httpnode.Status
+		silent bool // a third node does not respond
 		want   bool
 	}{
 		"a joining node knows of the loss": {other: httpnode.Status{Obstacle: "permanently: too many have lost their data"}, want: true},
 		"a voter is down":                  {other: httpnode.Status{Obstacle: "missing: c:1"}},
 		"only a member knows of the loss":  {other: httpnode.Status{VotersLost: true}, want: true},
 		"that member lags behind a leader": {leader: "a:1", other: httpnode.Status{VotersLost: true}},
+		"a silent node may be the leader":  {other: httpnode.Status{VotersLost: true}, silent: true},
 	} {
 		noQuorum := []httpnode.ProblemStatus{{Kind: "no-quorum", Shard: "1"}}
-		problems := mergeProblems([]nodeStatus{
+		nodes := []nodeStatus{
 			{Address: "a:1", Status: &httpnode.Status{Leader: test.leader, Problems: noQuorum}},
 			{Address: "b:1", Status: &test.other},
-		})
+		}
+		if test.silent {
+			nodes = append(nodes, nodeStatus{Address: "c:1"})
+		}
+		problems := mergeProblems(nodes)
 		if line := problems[0].line(); strings.Contains(line, "kvnode recover") != test.want {
 			t.Errorf("%s: got %q", name, line)
 		}

@@ -21,7 +21,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "No node of {{ $labels.job }} reaches a majority of the voters"
+          summary: "The voters of {{ $labels.job }} have no working majority"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#lost-majority
 
       - alert: SequiturNodeDown
