@@ -69,8 +69,8 @@ func mergeProblems(nodes []nodeStatus) []clusterProblem {
 	return merged
 }
 
-// hasLostMajority reports whether too many voters have lost their data. A joining node says so, unless it has reached a
-// member whose list of voters is outdated. Another member then knows it, and all nodes report that there is no leader.
+// hasLostMajority reports whether too many voters have lost their data. A joining node reports that, unless it has
+// reached a member whose list of voters is outdated. Another member then knows it, and no node has a leader.
 func hasLostMajority(nodes []nodeStatus) bool {
 	isLost := false
 	mayHaveLeader := false

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
@@ -39,4 +40,15 @@ func (r *Run) hasCoreBootstrapped() bool {
 	return r.Known.Witnessed && slices.ContainsFunc(r.Servers, func(s *Server) bool {
 		return !r.Service.Broken.Has(r.hostOf(s.Index)) && s.Adopted != nil
 	})
+}
+
+// WereConnectedSince reports whether no fault other than a wrong clock has hit two servers or their link since a time.
+func (r *Run) WereConnectedSince(a, b *Server, since netsim.Time) bool {
+	now := r.World.Now()
+	faults := r.World.Faults()
+	for f := range PointersTo(faults) {
+		f.Ended = cmp.Or(f.Ended, now)
+	}
+	faults = slices.DeleteFunc(faults, func(f netsim.FaultReport) bool { return impact.ClockError(&f) > 0 })
+	return impact.DamageDuring(faults, netsim.MaxNodes, since, now).Spares(a.FaultTarget(), b.FaultTarget())
 }

@@ -1,13 +1,11 @@
 package noderules
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
-	"github.com/sequitur-kv/sequitur/internal/impact"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -65,18 +63,11 @@ func (p *recentRestart) mustBeConfirmed(r *harness.Run, s *harness.Server) bool 
 	if p.leader == s.Life || p.responders[p.leader] {
 		return true
 	}
-	now := r.World.Now()
-	since := now - 2*netsim.Time(s.Settings.HeartbeatInterval)
+	since := r.World.Now() - 2*netsim.Time(s.Settings.HeartbeatInterval)
 	if p.leader == 0 || p.leaderSince > since {
 		return false
 	}
-	faults := r.World.Faults()
-	for f := range harness.PointersTo(faults) {
-		f.Ended = cmp.Or(f.Ended, now)
-	}
-	faults = slices.DeleteFunc(faults, func(f netsim.FaultReport) bool { return impact.ClockError(&f) > 0 })
-	leader := r.Servers[r.Known.ServerOf(p.leader)]
-	return impact.DamageDuring(faults, netsim.MaxNodes, since, now).Spares(s.FaultTarget(), leader.FaultTarget())
+	return r.WereConnectedSince(s, r.Servers[r.Known.ServerOf(p.leader)], since)
 }
 
 var _ = define(harness.MembersRules, harness.Rule{

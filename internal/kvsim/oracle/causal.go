@@ -62,7 +62,7 @@ func (a *historyChecker) checkCausalOrder() *Violation {
 }
 
 // mayHaveRunInLaterSession reports whether the attempt of e that took effect may be a retry from another session, which
-// lacks the dependencies of the first attempt.
+// does not have the dependencies of the first attempt.
 func (a *historyChecker) mayHaveRunInLaterSession(e *event) bool {
 	return slices.ContainsFunc(e.calls, func(i int) bool {
 		c := &a.Calls[i]
