@@ -179,10 +179,33 @@ func (r *Run) needsAcceptance(life view.IncarnationID) bool {
 	if r.Known.Newest == nil || !r.isDiskDestroyed(life) {
 		return false
 	}
-	return r.Cluster.Tier == 0 || slices.ContainsFunc(r.Known.Newest.Logs, func(log view.ShardLog) bool {
+	if r.Cluster.Tier == 0 {
+		return true
+	}
+	lacksMostDisks := func(log view.ShardLog) bool {
 		intact := slices.DeleteFunc(slices.Clone(log.Voters), r.isDiskDestroyed)
 		return slices.Contains(log.Voters, life) && 2*len(intact) < len(log.Voters)
-	})
+	}
+	if slices.ContainsFunc(r.Known.Newest.Logs, lacksMostDisks) {
+		return true
+	}
+	// If only destroyed disks knew that a log was retired, the remaining members still wait for its voters.
+	c := r.newestRemainingConfiguration()
+	return c != nil && slices.ContainsFunc(c.Logs, lacksMostDisks)
+}
+
+// newestRemainingConfiguration returns the newest configuration among the nodes whose disks are intact, or nil.
+func (r *Run) newestRemainingConfiguration() *view.Configuration {
+	var newest *view.Configuration
+	for _, s := range r.diskHolders() {
+		if s == nil || s.Adopted == nil || s.Adopted.Cluster != r.Known.Cluster || r.IsDead(s.Index) || s.IsWiped() {
+			continue
+		}
+		if newest == nil || s.Adopted.Index > newest.Index {
+			newest = s.Adopted
+		}
+	}
+	return newest
 }
 
 // isDiskDestroyed reports whether an incarnation can never return.
