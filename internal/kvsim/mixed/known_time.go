@@ -31,7 +31,8 @@ func (r *run) observeClocks(s *harness.Server) {
 	if heard.knowsTime || s.Adopted == nil {
 		return
 	}
-	if _, isNotice := harness.ReceivedBody[*wire.Notice](r.Run); isNotice {
+	// A notice without a send time has an unknown age, and gives no reading of its sender's clock (SPEC §17).
+	if notice, ok := harness.ReceivedBody[*wire.Notice](r.Run); ok && notice.Sent != 0 {
 		if sender := r.Known.ServerOf(r.Received.From); sender >= 0 {
 			heard.senders |= netsim.Nodes(netsim.NodeID(sender))
 		}
