@@ -189,7 +189,10 @@ func (r *Run) needsAcceptance(life view.IncarnationID) bool {
 	if slices.ContainsFunc(r.Known.Newest.Logs, lacksMostDisks) {
 		return true
 	}
-	// If only destroyed disks knew that a log was retired, the remaining members still wait for its voters.
+	if r.Cluster.Tier != Disaster {
+		return false
+	}
+	// If only destroyed disks knew that a log was retired, the remaining members may be unable to commit that again.
 	c := r.newestRemainingConfiguration()
 	return c != nil && slices.ContainsFunc(c.Logs, lacksMostDisks)
 }
