@@ -2,7 +2,6 @@ package core
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -13,18 +12,18 @@ import (
 // A strong page waits for a vector from each leader, which then becomes part of the client's token (§22). A quorum holds
 // the entries of a log, but a plain write may be on one node only. The vector therefore omits plain writes of other keys.
 
-// narrowToPrefix returns applied without the plain writes that the keys under prefix do not depend on, as far as one
-// step can find that out.
-func (l *keyLister) narrowToPrefix(applied causal.Vector, slots *shard.Set, prefix string) (narrowed causal.Vector) {
+// narrowToRange returns applied without the plain writes that keys do not depend on, as far as one step can find that
+// out. keys must be ascending and have no delimiter.
+func (l *keyLister) narrowToRange(applied causal.Vector, slots *shard.Set, keys store.Range) (narrowed causal.Vector) {
 	mayBeStranded := func(dot causal.Dot) bool {
 		return l.configuration.Log(dot.Replica) == nil && !l.collector.watermark.Vector.Covers(dot)
 	}
 	if !slices.ContainsFunc(applied, mayBeStranded) {
 		return applied
 	}
-	needed, ok := l.contextOfPrefix(slots, prefix)
+	needed, ok := l.contextOfRange(slots, keys)
 	if !ok {
-		return l.withoutPartialWrites(applied, slots, prefix)
+		return l.withoutPartialWrites(applied, slots, keys)
 	}
 	for _, dot := range applied {
 		if mayBeStranded(dot) {
@@ -37,15 +36,14 @@ func (l *keyLister) narrowToPrefix(applied causal.Vector, slots *shard.Set, pref
 	return narrowed
 }
 
-// contextOfPrefix returns the union of the contexts of the versions under prefix, with the watermark in place of dropped
-// tombstones. ok is false for the empty prefix, if the keys are too many or not sorted yet, or if a transaction without
-// a quorum is open on them.
-func (l *keyLister) contextOfPrefix(slots *shard.Set, prefix string) (union causal.Context, ok bool) {
+// contextOfRange returns the union of the contexts of the versions of keys, with the watermark in place of dropped
+// tombstones. ok is false for the range of all keys, if the keys are too many or not sorted yet, or if a transaction
+// without a quorum is open on them.
+func (l *keyLister) contextOfRange(slots *shard.Set, keys store.Range) (union causal.Context, ok bool) {
 	limit := l.config.Limits.PartScale * l.config.Limits.Listed
-	if prefix == "" || !l.store.SortKeys(slots) || l.store.CountPrefix(prefix) > limit {
+	if keys == (store.Range{}) || !l.store.SortKeys(slots) || l.store.CountRange(keys) > limit {
 		return union, false
 	}
-	keys := store.Range{Prefix: prefix}
 	for key := range l.store.KeysWithIntents(keys, "") {
 		for v := range l.store.IntentsOn(key) {
 			if hidden.IntentOf(v).Arbiter != hidden.ByLog {
@@ -64,9 +62,9 @@ func (l *keyLister) contextOfPrefix(slots *shard.Set, prefix string) (union caus
 }
 
 // withoutPartialWrites returns applied without the plain writes that a state transfer has brought to only some of the
-// slots, unless they have written a current version under prefix. A page waits for its vector in every slot, so not even
+// slots, unless they have written a current version of keys. A page waits for its vector in every slot, so not even
 // this node could serve it without the source of that transfer.
-func (l *keyLister) withoutPartialWrites(applied causal.Vector, slots *shard.Set, prefix string) causal.Vector {
+func (l *keyLister) withoutPartialWrites(applied causal.Vector, slots *shard.Set, keys store.Range) causal.Vector {
 	var needed causal.Vector
 	for _, dot := range applied {
 		if l.configuration.Log(dot.Replica) == nil {
@@ -82,7 +80,7 @@ func (l *keyLister) withoutPartialWrites(applied causal.Vector, slots *shard.Set
 	limit := l.config.Limits.PartScale * l.config.Limits.Listed
 	_, examinedAll := l.store.Changes(0, slots, l.store.FirstUnseenArrival(needed), limit, func(v *store.Version) bool {
 		kind := store.SystemKeyKind(v.Key)
-		isListed := kind == 0 && strings.HasPrefix(v.Key, prefix)
+		isListed := kind == 0 && keys.Contains(v.Key)
 		if isListed || kind == store.KindIntent || kind == store.KindDecision {
 			for _, dot := range v.Writes(nil) {
 				if applied.Covers(dot) { // its replica id has not retired

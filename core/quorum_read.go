@@ -6,6 +6,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -75,19 +76,19 @@ func (q *commandQueue) readPosition(batch shardlog.Batch, c *call) {
 		c.lockedKey, _ = hidden.KeyOf(r.Blocker.Key)
 	} else {
 		r.Reply.Value = wire.AppendPartEnd(nil, "", true)
-		r.Reply.Context = causal.Pack(q.appliedUnder(c.step.Query.Prefix, batch.Slots()))
+		r.Reply.Context = causal.Pack(q.appliedInRange(c.step.Query.Range(), batch.Slots()))
 	}
 	q.actOn(batch, c, r)
 }
 
-// appliedUnder returns a context that covers the applied writes to the keys under a prefix.
-func (q *commandQueue) appliedUnder(prefix string, slots *shard.Set) causal.Context {
+// appliedInRange returns a context that covers the applied writes to keys.
+func (q *commandQueue) appliedInRange(keys store.Range, slots *shard.Set) causal.Context {
 	applied := causal.Context{Epoch: q.configuration.Epoch, Clock: q.clock.Highest(), Reached: q.reached}
 	for _, group := range q.store.Applied() { // after a reshard, each former owner's writes are in only some of the slots
 		if group.Slots.Intersects(slots) {
 			applied.Vector = applied.Vector.RaiseAll(group.Vector)
 		}
 	}
-	applied.Vector = q.lister.narrowToPrefix(applied.Vector, slots, prefix)
+	applied.Vector = q.lister.narrowToRange(applied.Vector, slots, keys)
 	return applied
 }

@@ -40,6 +40,10 @@ func (rt *callRouter) startQuorumRead(c *call) {
 	}
 	id := c.request
 	r := &quorumRead{placement: rt.placement, keys: q.Keys, prefix: q.Prefix, bytes: max(q.Limit, 1)}
+	if rt.configuration.Enables(release.QuorumPageRanges) {
+		r.after = q.After
+		r.end = q.End
+	}
 	r.task = internalTask{
 		taskRunner: rt.tasks, seen: c.context.Clone(),
 		until: rt.mono + rt.config.ForwardTimeout, limit: rt.mono + rt.config.DependencyWait + 2*rt.config.ForwardTimeout,
@@ -59,6 +63,8 @@ type quorumRead struct {
 	respond func(callResult)
 	keys    []string // sorted
 	prefix  string
+	after   string // with prefix and end, the range of a page
+	end     string
 	bytes   int
 
 	cancelled bool         // the client has disconnected
@@ -83,7 +89,7 @@ func (r *quorumRead) attempt() {
 		r.respond(callResult{status: wire.StatusUnsatisfied})
 		return
 	}
-	r.query = hidden.Query{Epoch: r.configuration.Epoch, Bytes: r.bytes, Prefix: r.prefix}
+	r.query = hidden.Query{Epoch: r.configuration.Epoch, Bytes: r.bytes, Prefix: r.prefix, After: r.after, End: r.end}
 	r.shards = r.splitByShard()
 	r.size = 0
 	if r.contended {

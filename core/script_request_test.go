@@ -28,10 +28,12 @@ func (s *script) cmdGet(d directive) {
 	s.ask(d, core.Request{Op: wire.OpGet, Key: s.key(d.word(1)), Quorum: d.data.HasArg("quorum")})
 }
 
-// read NODE [keys=KEY,…] [prefix=P] [bytes=N] as=LABEL [after=LABEL,…]: reads keys of any shards with a quorum. Without
-// keys, it gets the token for a page that includes all committed writes.
+// read NODE [keys=KEY,…] [prefix=P] [above=KEY] [below=KEY] [bytes=N] as=LABEL [after=LABEL,…]: reads keys of any
+// shards with a quorum. Without keys, it gets the token for a page that includes all committed writes.
 func (s *script) cmdRead(d directive) {
 	q := wire.Listing{Values: true, Limit: 1 << 20, Keys: s.keysOf(d), Prefix: d.option("prefix")}
+	q.After = d.option("above")
+	q.End = d.option("below")
 	if n, err := strconv.Atoi(d.option("bytes")); err == nil {
 		q.Limit = n
 	}

@@ -123,7 +123,7 @@ func (l *keyLister) planScan(q *wire.Listing, preference int) scanPhase {
 		if l.outrunsSorting(unseen) {
 			return scanExpiries
 		}
-		own += l.store.CountPrefix(s.Prefix)
+		own += l.store.CountRange(store.Range{Prefix: s.Prefix})
 		if preference*own >= unseen {
 			return scanExpiries
 		}

@@ -28,7 +28,8 @@ func setNoQuorumHeader(w http.ResponseWriter, noQuorum bool) {
 // readWithQuorum sends the query of b to the leaders of the shards, for at most limit bytes. The caller must release
 // the call.
 func (b *pageBuilder) readWithQuorum(ctx context.Context, limit int) (c *machineCall, part wire.ListingPart) {
-	query := wire.Listing{Prefix: b.query.Prefix, Keys: b.query.Keys, Values: true, Limit: limit}
+	q := &b.query
+	query := wire.Listing{Prefix: q.Prefix, After: q.After, End: q.End, Keys: q.Keys, Values: true, Limit: limit}
 	c = b.engine.pool.newCall()
 	b.engine.submit(ctx, c, core.Request{Op: wire.OpList, Quorum: true, Tokens: b.tokens, Value: wire.AppendListing(nil, &query)})
 	if c.response.Status == wire.StatusAnswered {

@@ -72,6 +72,31 @@ func TestQuorumReadsAtIsolatedNode(t *testing.T) {
 	})
 }
 
+// A strong page must not make its session depend on plain writes outside its range.
+func TestQuorumPageIgnoresOtherKeys(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _ := faultyCluster(t, nil)
+		leader, isolated := nodes[0], nodes[2]
+		leader.wantResponse(t, "PUT", keyPathPrefix+"k?quorum=true&w=all", `{"value":1}`, http.StatusCreated)
+		isolated.isolate(t, nodes)
+		leader.wantResponse(t, "PUT", keyPathPrefix+"a?w=majority", `{"value":1}`, http.StatusCreated)
+		leader.wantResponse(t, "PUT", keyPathPrefix+"z?w=majority", `{"value":1}`, http.StatusCreated)
+
+		for bounds, want := range map[string]int{
+			"after=a&end=z": http.StatusOK,
+			"after=a":       http.StatusServiceUnavailable,
+			"end=z":         http.StatusServiceUnavailable,
+		} {
+			page := do(leader.Handler(), "GET", listingPath+"?quorum=true&"+bounds, "")
+			read := do(isolated.Handler(), "GET", keyPathPrefix+"k", "", tokenHeader, tokenOf(t, page))
+			if read.Code != want {
+				t.Errorf("read at the isolated node after a page with %s: got %d %s, want %d", bounds, read.Code, read.Body, want)
+			}
+		}
+	})
+}
+
 func TestQuorumReadOfLargeValues(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
+	"github.com/sequitur-kv/sequitur/core/store"
 )
 
 // Query is the content of a Step of the kind Read, besides its Keys.
@@ -18,15 +19,51 @@ type Query struct {
 	Renews bool
 	// Prefix applies to a query without keys, which waits for the transactions that have locked keys with this prefix.
 	Prefix string
+	// After and End limit these keys further, as in a store.Range. Release 0.6.0 cannot read them.
+	After, End string
 }
 
+// Range returns the keys of the page for which a query without keys is sent.
+func (q *Query) Range() store.Range {
+	return store.Range{Prefix: q.Prefix, After: q.After, End: q.End}
+}
+
+// The flags of an encoded Query.
+const (
+	queryRenews = 1 << iota
+	queryHasBounds
+)
+
 func appendQuery(buf []byte, q *Query) []byte {
+	flags := byte(0)
+	if q.Renews {
+		flags |= queryRenews
+	}
+	if q.After != "" || q.End != "" {
+		flags |= queryHasBounds
+	}
 	buf = codec.AppendUint(codec.AppendUint(buf, q.Epoch), uint64(q.Bytes))
-	return codec.AppendString(codec.AppendBool(codec.AppendUint(buf, q.Hold), q.Renews), q.Prefix)
+	buf = append(codec.AppendUint(buf, q.Hold), flags)
+	buf = codec.AppendString(buf, q.Prefix)
+	if flags&queryHasBounds != 0 {
+		buf = codec.AppendString(codec.AppendString(buf, q.After), q.End)
+	}
+	return buf
 }
 
 func readQuery(r *codec.Reader) Query {
-	return Query{Epoch: r.Uint(), Bytes: int(r.UintMax(1 << 30)), Hold: r.Uint(), Renews: r.Bool(), Prefix: r.String()}
+	q := Query{Epoch: r.Uint(), Bytes: int(r.UintMax(1 << 30)), Hold: r.Uint()}
+	flags := r.UintMax(queryRenews | queryHasBounds)
+	q.Renews = flags&queryRenews != 0
+	q.Prefix = r.String()
+	if flags&queryHasBounds != 0 {
+		q.After = r.String()
+		q.End = r.String()
+		if q.After == "" && q.End == "" {
+			r.Fail()
+		}
+	}
+	return q
 }
 
 // Reading identifies the state in which a leader has found the keys of a Read.

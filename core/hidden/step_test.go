@@ -41,6 +41,9 @@ func steps() []*hidden.Step {
 		{Kind: hidden.Decide, Proposal: hidden.Decision{Attempt: attempt}, ID: id, KnowsStreams: true, Call: hidden.StreamCall{Stream: id, Number: 1}},
 		{Kind: hidden.Lock, Changes: changes, Attempt: attempt, Waits: true},
 		{Kind: hidden.Resolve, Keys: []string{"a", "b"}, Attempt: attempt, At: 7},
+		{Kind: hidden.Read, Keys: []string{"a", "b"}, Query: hidden.Query{Epoch: 2, Bytes: 300, Hold: 5, Renews: true}},
+		{Kind: hidden.Read, Query: hidden.Query{Epoch: 2, Prefix: "p", After: "p1"}},
+		{Kind: hidden.Read, Query: hidden.Query{Epoch: 2, End: "p9"}},
 	}
 }
 

@@ -55,6 +55,7 @@ const (
 	Bytes             = Feature(V070) // values of bytes, whose limit applies to their decoded size
 	DirectoryListings = Feature(V070) // listings with a delimiter
 	PartialListings   = Feature(V070) // listings from owners that may have dropped writes
+	QuorumPageRanges  = Feature(V070) // a leader learns the range of a strong page, not only its prefix
 )
 
 // Enables reports whether a cluster whose minimum release is n may use f.

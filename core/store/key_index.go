@@ -110,9 +110,8 @@ func (x *keyIndex) unload(slot shard.Slot, st *slotTable) {
 	x.unsorted.Add(slot)
 }
 
-// CountPrefix returns the number of keys and tombstones that begin with prefix, apart from those that are not sorted yet.
-func (s *Store) CountPrefix(prefix string) int {
-	r := Range{Prefix: prefix}
+// CountRange returns the number of keys and tombstones in r, apart from those that are not sorted yet.
+func (s *Store) CountRange(r Range) int {
 	return s.index.root.countIn(r.interval())
 }
 

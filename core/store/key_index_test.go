@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -76,15 +75,15 @@ func (x *indexTrial) checkPart(t *testing.T, slots *shard.Set, r store.Range) {
 		got = append(got, v.Key)
 		return true
 	})
-	withPrefix := 0
+	inRange := 0
 	for v := range x.Versions {
-		if shard.IsSystemKey(v.Key) || !strings.HasPrefix(v.Key, r.Prefix) || !slots.Has(shard.SlotOf(v.Key)) {
+		if shard.IsSystemKey(v.Key) || !r.Contains(v.Key) || !slots.Has(shard.SlotOf(v.Key)) {
 			continue
 		}
-		withPrefix++
+		inRange++
 		passed := last || !r.Reverse && v.Key <= up || r.Reverse && up != "" && v.Key >= up
 		switch {
-		case !passed || !r.Contains(v.Key):
+		case !passed:
 		case v.Deleted || v.ExpiredBy(now):
 			wantAbsent.Add(x.Lookup(v.Key))
 		default:
@@ -98,8 +97,8 @@ func (x *indexTrial) checkPart(t *testing.T, slots *shard.Set, r store.Range) {
 	if !slices.Equal(got, want) || fmt.Sprint(gotAbsent) != fmt.Sprint(wantAbsent) {
 		t.Fatalf("%+v up to %q returns %q and %+v, want %q and %+v", r, up, got, gotAbsent, want, wantAbsent)
 	}
-	if count := x.CountPrefix(r.Prefix); !x.HasUnsortedKeys() && *slots == shard.All() && count != withPrefix {
-		t.Fatalf("CountPrefix(%q) = %d, want %d", r.Prefix, count, withPrefix)
+	if count := x.CountRange(r); !x.HasUnsortedKeys() && *slots == shard.All() && count != inRange {
+		t.Fatalf("CountRange(%+v) = %d, want %d", r, count, inRange)
 	}
 }
 
@@ -190,15 +189,15 @@ func TestKeysStaySorted(t *testing.T) {
 	for i := range keys {
 		w.write(fmt.Sprintf("%04d", i), i%2 == 0)
 	}
-	if count := w.CountPrefix("3"); count != 1000 || w.HasUnsortedKeys() {
-		t.Fatalf("after writes, CountPrefix = %d and HasUnsortedKeys = %t, want 1000 and false", count, w.HasUnsortedKeys())
+	if count := w.CountRange(store.Range{Prefix: "3"}); count != 1000 || w.HasUnsortedKeys() {
+		t.Fatalf("after writes, CountRange = %d and HasUnsortedKeys = %t, want 1000 and false", count, w.HasUnsortedKeys())
 	}
 	s := full()
 	s.SetLimits(store.Limits{Sorted: batch})
 	checkBatches := func(after string) {
 		t.Helper()
 		for want := batch; want < int(s.Len()); want += batch {
-			if got := s.CountPrefix(""); got != want || !s.HasUnsortedKeys() {
+			if got := s.CountRange(store.Range{}); got != want || !s.HasUnsortedKeys() {
 				t.Fatalf("after %s, %d keys are sorted, want %d and more work", after, got, want)
 			}
 			s.SortKeys(&all)

@@ -35,7 +35,7 @@ func (e *evaluation) runRead() {
 	case e.step == nil:
 		e.readKey()
 	case len(e.step.Keys) == 0:
-		e.awaitPrefix()
+		e.awaitRange()
 	default:
 		e.readKeys()
 	}
@@ -146,11 +146,11 @@ func (e *evaluation) isStillValid(first *Round) bool {
 	})
 }
 
-// awaitPrefix waits for the transactions that had locked keys under a prefix when the request arrived. The store then
+// awaitRange waits for the transactions that had locked keys of a page's range when the request arrived. The store then
 // has all writes to these keys that were committed at that time.
-func (e *evaluation) awaitPrefix() {
+func (e *evaluation) awaitRange() {
 	arrival := e.request.Arrival
-	for key := range e.view.Store.KeysWithIntents(store.Range{Prefix: e.step.Query.Prefix}, e.request.ResumeAt) {
+	for key := range e.view.Store.KeysWithIntents(e.step.Query.Range(), e.request.ResumeAt) {
 		for v := range e.view.Store.IntentsOn(key) {
 			isLater := v.Dot.Replica == arrival.Replica && v.Dot.Seq >= arrival.Seq
 			if !isLater && !e.isElsewhere(key) && locksForWrite(v) {

@@ -18,10 +18,11 @@ func (p *pendingPage) isStrongRead() bool { return p.request.Quorum && len(p.req
 // readWithQuorum requests the keys of a strong read from the machine, or the token with which a strong page starts.
 func (ps *Pages) readWithQuorum(now netsim.Clock, p *pendingPage, out *Outbox) {
 	q := &p.request.Query
+	query := wire.Listing{Prefix: q.Prefix, After: q.After, End: q.End, Keys: q.Keys, Values: true, Limit: maxReadBytes}
 	p.waits = []core.RequestID{ps.nextPartID()}
 	ps.Step(now, core.Input{Kind: core.InputRequest, Request: core.Request{
 		ID: p.waits[0], Op: wire.OpList, Quorum: true, Tokens: p.tokens,
-		Value: wire.AppendListing(nil, &wire.Listing{Prefix: q.Prefix, Keys: q.Keys, Values: true, Limit: maxReadBytes}),
+		Value: wire.AppendListing(nil, &query),
 	}}, out)
 }
 
