@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
@@ -40,9 +42,10 @@ type Client struct {
 	contract Contract
 	todo     []lab.Operation
 
-	session session
-	watches map[string]*watcher // by their keys
-	resetAt netsim.Time         // when a node last started or entered an epoch
+	session   session
+	watches   map[string]*watcher // by their keys
+	resetAt   netsim.Time         // when a node last started or entered an epoch
+	forgotten hlc.Time            // the highest watermark with which a node has started
 
 	task    *task    // nil between operations
 	attempt *attempt // nil between attempts
@@ -93,10 +96,11 @@ func (c *Client) Observer() *harness.Rule {
 	}}
 }
 
-func (c *Client) afterBoot(r *harness.Run, _ *harness.Observation) {
+func (c *Client) afterBoot(r *harness.Run, o *harness.Observation) {
 	if r.World != nil {
 		c.resetAt = r.World.Now()
 	}
+	c.forgotten = max(c.forgotten, o.Server.Machine.TombstoneWatermark().Clock)
 }
 
 func (c *Client) afterStep(r *harness.Run, o *harness.Observation) {
@@ -274,13 +278,21 @@ func (c *Client) applyEvents(w *watcher, response *shell.Response) *shell.Respon
 		w.since = c.attempt.at
 	}
 	if response.Status == wire.StatusUncovered {
-		if c.isDue() && w.since > c.resetAt {
+		if c.isDue() && w.since > c.resetAt && !c.precedesForgottenExpiries(w) {
 			c.fail(resumeRule, fmt.Errorf("had to start over after a pause of %s, in which no node started and no owner changed",
 				harness.FormatSeconds(c.attempt.at-w.since)))
 		}
 		w.since = 0
 	}
 	return w.Apply(response)
+}
+
+// precedesForgottenExpiries reports whether the time of w's position is before the expiries that a node may have
+// forgotten when it started. Even a later response can state such a time, if its node is cut off and does not know the
+// present.
+func (c *Client) precedesForgottenExpiries(w *watcher) bool {
+	position, err := page.ParseWatchPosition(c.run.Known.Newest, w.Next(false).Token)
+	return err == nil && position.Expired < c.forgotten
 }
 
 func (c *Client) describeAttempt(now netsim.Time, response *shell.Response) string {

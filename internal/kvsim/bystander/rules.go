@@ -17,7 +17,7 @@ var (
 	resumeRule = Rule{
 		Name: "bystander.watch_resumes",
 		Description: "A watch resumes after a pause without starting over, despite deletions and expiries, unless a node has " +
-			"started or the owners have changed.",
+			"started since the time of its position, or the owners have changed.",
 	}
 	costRule = Rule{
 		Name:        "bystander.cost_is_bounded",
