@@ -6,8 +6,8 @@ import "time"
 type damagedRecord struct {
 	version
 	resolved bool // it has been read or rewritten since
-	// abandoned means that the siblings have failed too. Later jobs try each of them only once, so that the requests for
-	// this key do not occupy their lane until the timeout.
+	// abandoned means that the siblings have failed too. Later jobs fail as soon as all of them have replied, so that
+	// the requests for this key do not occupy their lane until the timeout.
 	abandoned bool
 }
 

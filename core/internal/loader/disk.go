@@ -37,7 +37,8 @@ func (l *Loader) addRead(r read) uint64 {
 	return r.id
 }
 
-// queueRead queues the read of j, unless it has had one. A point read takes it out of the queue of a scan.
+// queueRead queues the read of j, unless it has had one in this round. A point read takes it out of the queue of a
+// scan.
 func (l *Loader) queueRead(j *job, class Class) {
 	lane := &l.lanes[class]
 	if class == Point && j.lane != lane {

@@ -60,7 +60,7 @@ type job struct {
 
 	fetches []uint64             // ids of all its fetches
 	asked   []view.IncarnationID // siblings that have had their turn in this round
-	refused []view.IncarnationID // siblings that get no further turn
+	refused []view.IncarnationID // siblings that have failed in this round
 }
 
 func (j *job) isRunning() bool { return j.index >= 0 }

@@ -137,6 +137,32 @@ func TestOnlyTheFirstRequestWaitsForADifferingSibling(t *testing.T) {
 	r.want(second, "unreadable a")
 }
 
+func TestDiskIsReadAgainWhileASiblingDiffers(t *testing.T) {
+	r := newRig(t, 1, 1)
+	delete(r.disk, "a")
+	w := r.start(Point, "a")
+	r.serveDisk()
+	r.reply(1, valueOf("a", 1))
+	r.disk["a"] = r.written["a"]
+	r.sleep(patience)
+	r.serveDisk()
+	r.want(w, "done")
+	r.wantIdle()
+}
+
+func TestRefusingSiblingIsAskedAgainWhileAnotherDiffers(t *testing.T) {
+	r := newRig(t, 1, 1, 2)
+	delete(r.disk, "a")
+	w := r.start(Point, "a")
+	r.serveDisk()
+	r.reply(1, nil)
+	r.reply(2, valueOf("a", 1))
+	r.wantInFlight(0, 0)
+	r.sleep(patience)
+	r.reply(1, r.written["a"])
+	r.want(w, "done")
+}
+
 func TestUnreadableKeyIsRetriedSlowly(t *testing.T) {
 	r := newRig(t, roomy)
 	delete(r.disk, "b")

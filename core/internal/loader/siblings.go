@@ -13,7 +13,7 @@ type fetch struct {
 }
 
 // tryNextSibling continues a running job after a source has failed, or has timed out if isDue. The siblings take turns.
-// Only a timeout begins another round, which limits the rate of fetches.
+// Only a timeout begins another round, which limits the rate of fetches and reads.
 func (l *Loader) tryNextSibling(j *job, isDue bool) {
 	if !l.isCold(j.version) {
 		l.finishJob(j)
@@ -37,13 +37,29 @@ func (l *Loader) tryNextSibling(j *job, isDue bool) {
 		return
 	}
 	if next < 0 {
+		l.beginRound(j)
+		siblings = l.siblingsFor(j)
 		next = 0
-		j.asked = nil
 	}
 	id := l.host.Fetch(siblings[next], j.key)
 	l.fetches[id] = fetch{job: j, sibling: siblings[next]}
 	j.fetches = append(j.fetches, id)
 	j.asked = append(j.asked, siblings[next])
+}
+
+// beginRound gives every source another turn, including those that have failed: they may have recovered since.
+func (l *Loader) beginRound(j *job) {
+	j.asked = nil
+	j.refused = nil
+	if j.disk != diskFailed {
+		return
+	}
+	j.disk = diskIdle
+	if j.hasWaitOf(Point) {
+		l.queueRead(j, Point)
+	} else {
+		l.queueRead(j, Scan)
+	}
 }
 
 // siblingsFor returns the siblings that j may query. There are none if it only serves other siblings: two nodes that lack

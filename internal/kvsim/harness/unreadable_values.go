@@ -68,7 +68,7 @@ func (r *Run) observeFailedRead(s *Server, v *store.Version) {
 }
 
 // failsToRead reports whether the disk withholds the value of v. A failed read counts for as long as a node may search
-// for a value, because it tries a source that has failed only once in that time.
+// for a value, because a request joins the search in progress, and fails with it.
 func (s *Server) failsToRead(v *store.Version) bool {
 	record := VersionKey(v.Key)
 	at, hasFailed := s.readFailedAt[record]
