@@ -7,8 +7,9 @@ import (
 )
 
 // A gap in the heartbeats counts against a link for at least minLossMemory heartbeat intervals. Each further gap in that
-// time adds two, so that a link which keeps losing heartbeats does not pass for good after a lucky streak.
-const minLossMemory, maxLossMemory = 8, 24
+// time adds two, so that a link which keeps losing heartbeats does not pass for good after a lucky streak. The maximum
+// bounds how long a leader with a slow disk stays in place because the links of its followers have been lossy.
+const minLossMemory, maxLossMemory = 8, 16
 
 // inbound measures the direct link from a peer.
 type inbound struct {

@@ -55,6 +55,7 @@ func TestLinkQuality(t *testing.T) {
 		{"lucky heartbeats do not make a link good", "h......hh..h", "lossy at 1.375s, silent at 2.5s, lossy at 4s"},
 		{"a second gap counts for five seconds", "h.hh.hhhhhhhhhhhh", "lossy at 1.375s, good at 1.5s, lossy at 2.875s, good at 8s"},
 		{"each further gap extends that", "h.hh.hhhh.hhhhhhhhhhhhhh", "lossy at 1.375s, good at 1.5s, lossy at 2.875s, good at 11.5s"},
+		{"up to eight seconds", "h.h.h.h.h.h.h.hhhhhhhhhhhhhhhhhhh", "lossy at 1.375s, good at 1.5s, lossy at 2.375s, good at 15.5s"},
 		{"an old gap is forgotten", "h.hhhhhhhhh.hh", "lossy at 1.375s, good at 1.5s, lossy at 6.375s, good at 6.5s"},
 		{"a restart explains a gap", "h.bh.hh", "lossy at 1.375s, good at 1.5s, lossy at 2.875s, good at 3s"},
 		{"also a long one", "h......bhh", "lossy at 1.375s, silent at 2.5s, good at 4s"},
