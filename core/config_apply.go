@@ -87,6 +87,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	}
 	m.raft.expectReport()
 	m.raft.markEndedIncarnationsDead()
+	m.raft.markUndoneMembersDead(old)
 	m.dedup.forgetEnded(next)
 	if m.catchUp.catchingUp && (old == nil || old.Epoch != next.Epoch) {
 		m.catchUp.beginCatchUp(m.catchUp.catchUpBy) // start again: transfers and durability reports are valid only within one epoch

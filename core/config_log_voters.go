@@ -132,3 +132,17 @@ func (l *configLog) markEndedIncarnationsDead() {
 		l.MarkDead(consensus.ID(life))
 	}
 }
+
+// markUndoneMembersDead marks as dead the members of old that are neither in the current configuration nor in the
+// applied entries. If a false sync has undone their admission, they may have a vote, but are not listed as ended.
+func (l *configLog) markUndoneMembersDead(old *view.Configuration) {
+	if old == nil || l.committed == nil {
+		return
+	}
+	for i := range old.Members {
+		life := old.Members[i].Life
+		if l.configuration.MemberOf(life) < 0 && l.committed.MemberOf(life) < 0 {
+			l.MarkDead(consensus.ID(life))
+		}
+	}
+}

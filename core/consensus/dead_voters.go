@@ -10,9 +10,10 @@ import (
 )
 
 // MarkDead marks an incarnation as dead. The caller must be certain: either a new incarnation has replaced it after
-// data loss, or a committed entry of this log has removed it from the cluster. The log then ignores its messages, even
-// after a restart. If half of the voters are marked as dead, the log continues without them; see the package comment.
-// MarkDead has no effect on this node itself, or on a node that is not known to be a member.
+// data loss, or a committed entry of this log has removed it from the cluster, or a false sync has undone its admission.
+// The log then ignores its messages, even after a restart. If half of the voters are marked as dead, the log continues
+// without them; see the package comment. MarkDead has no effect on this node itself, or on a node that is not known to
+// be a member.
 func (l *Log) MarkDead(id ID) {
 	if id == l.config.Self || !l.isMember(id) {
 		return

@@ -34,9 +34,9 @@
 //
 // # Why that is safe
 //
-// A dead incarnation must have ended, or have been removed by a committed entry of this same log. Let V be the voters,
-// D the dead half, and R the rest. A quorum is a set of voters whose agreement elects a leader or commits an entry:
-// any majority of V, and now also R.
+// Like Raft itself, the argument assumes that disks keep what they have synced. A dead incarnation must then have ended,
+// or have been removed by a committed entry of this same log. Let V be the voters, D the dead half, and R the rest. A
+// quorum is a set of voters whose agreement elects a leader or commits an entry: any majority of V, and now also R.
 //
 // Any two quorums share a voter that remembers its votes and entries:
 //   - Two majorities do, as usual.

@@ -414,6 +414,37 @@ func TestRollback(t *testing.T) {
 	}
 }
 
+// TestTwoLeadersInOneTerm covers a voter that forgets its vote, and elects another leader in the same term. The entries
+// of both leaders have equal indexes and terms, so Raft alone treats them as identical.
+func TestTwoLeadersInOneTerm(t *testing.T) {
+	w := newCluster(t, 3, 100)
+	w.forgetful = true
+	first, liar, third := w.slots[0], w.slots[1], w.slots[2]
+	w.sync(liar, len(liar.unsynced))
+	old, had := maps.Clone(liar.disk), liar.durable
+	w.stop(third)
+	w.leader()
+	term := first.log.Status().Term
+	w.stop(liar)
+	w.propose(first, "lost")
+	w.runFor(heartbeat)
+	w.stop(first)
+	delete(w.leaders, term)
+
+	liar.disk, liar.durable = old, had
+	w.boot(liar)
+	w.boot(third)
+	if second := w.leader().log.Status().Term; second != term {
+		t.Fatalf("the second leader has term %d, want %d", second, term)
+	}
+	w.mustCommit("op 1")
+	w.boot(first)
+	w.runFor(election / 2)
+	if w.counts["rollback"] == 0 {
+		t.Errorf("second leader not detected: %+v", first.log.Status())
+	}
+}
+
 // TestRollbackToOtherEntries covers a disk that rolls back to entries of an earlier leader, which no other node has.
 // The leader knows only how many entries the node had, so the old ones could be mistaken for them.
 func TestRollbackToOtherEntries(t *testing.T) {

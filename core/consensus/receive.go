@@ -17,8 +17,8 @@ const (
 	Ignored                       // well-formed, but of no use now
 	Malformed                     // not a valid message of this release
 	Misdirected                   // addressed to another incarnation
-	// Rollback means that this node's disk has lost durable data: it lacks entries that the leader knows it had. The
-	// node must not continue under this ID.
+	// Rollback means that a disk has lost durable data: this node is missing entries that the leader knows it had, or
+	// has others that Raft cannot replace. The node must not continue under this ID.
 	Rollback
 )
 
@@ -89,7 +89,8 @@ func (l *Log) filterMessage(m *pb.Message) StepResult {
 			return l.filterHeartbeat(m)
 		}
 	case pb.MsgApp:
-		if m.GetTerm() >= l.status.Term && l.conflictsWithCommittedEntry(m) {
+		isForked := l.conflictsWithCommittedEntry(m) || slices.ContainsFunc(m.GetEntries(), l.storage.hasRivalOf)
+		if isForked && m.GetTerm() >= l.status.Term {
 			return Rollback
 		}
 	case pb.MsgAppResp:

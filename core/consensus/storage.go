@@ -83,6 +83,16 @@ func (s *storage) Term(index uint64) (uint64, error) {
 	return s.entries[index-s.base.index-1].GetTerm(), nil
 }
 
+// hasRivalOf reports whether the log has an entry with the index and term of e, but with other contents. That term has
+// had two leaders, because a disk has lost a vote.
+func (s *storage) hasRivalOf(e *pb.Entry) bool {
+	if e.GetIndex() <= s.base.index || e.GetIndex() > s.lastIndex() {
+		return false
+	}
+	own := s.entries[e.GetIndex()-s.base.index-1]
+	return own.GetTerm() == e.GetTerm() && !sameEntry(own, e)
+}
+
 // FirstIndex implements raft.Storage.
 func (s *storage) FirstIndex() (uint64, error) { return s.base.index + 1, nil }
 
