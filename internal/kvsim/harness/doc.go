@@ -16,7 +16,7 @@
 //	cluster.go, modifiers.go         the Cluster type, and what can be added to it
 //	tier.go                          the contract of a run, and the faults that it admits
 //	service.go, loss_budget.go       the limits of the tiers Service and Safety
-//	remedy.go                        when the operator gives a cluster up after a disaster
+//	remedy.go, forked_log.go         when the operator gives a cluster up after a disaster
 //	faults.go, disaster_faults.go    fault generation
 //	storm.go                         dense patterns of faults, aimed at messages and probes
 //	rare_branches.go                 forcing the actions that timers and limits usually delay

@@ -35,6 +35,9 @@ func (s *Server) observeStep(outbox *shell.Outbox) {
 	}
 	leads := view.IncarnationID(s.Log.Leader) == s.Life
 	s.Leads, s.elected = leads, leads && !s.Leads
+	if s.elected && s.Adopted != nil {
+		r.observeElection(s)
+	}
 	r.observeCauses(s)
 	if !s.Stepped {
 		s.Stepped, s.watched = true, true

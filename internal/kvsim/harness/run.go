@@ -167,6 +167,10 @@ func (r *Run) Settle() {
 		r.abandon(problem)
 		return
 	}
+	if r.hasHiddenFork() {
+		r.abandon("a false sync gave a term of the configuration log two leaders, and the members disagree")
+		return
+	}
 	r.CheckRules(AtSettled, Observation{})
 }
 
