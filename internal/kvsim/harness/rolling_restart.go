@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -22,6 +23,7 @@ type rollingRestart struct {
 	awaitsAllReady bool        // a fault is triggered by probeTurn, when all nodes are ready
 	next           netsim.Time // earliest time to report probeTurn; zero once reported
 	unreadable     unreadableValues
+	lostBefore     []causal.Dot // the writes that were already lost at the first stop
 }
 
 // newRollingRestart returns the initial state for a fault schedule.
@@ -56,8 +58,29 @@ func (s *Server) Stop(now netsim.Clock, out *shell.Outbox) {
 		r.markDisorderly()
 	}
 	s.Stopping.others = slices.DeleteFunc(slices.Clone(s.Run.Servers), func(other *Server) bool { return !s.Run.IsReady(other) })
-	s.Run.Rolling.Begun = true
+	s.Run.beginRestart()
 	s.step(now, core.Input{Kind: core.InputStop}, out)
+}
+
+// beginRestart records that a node is being stopped.
+func (r *Run) beginRestart() {
+	if r.Rolling.Begun {
+		return
+	}
+	r.Rolling.Begun = true
+	for dot := range r.Known.AllWrites {
+		if r.Known.IsWriteLost(dot) {
+			r.Rolling.lostBefore = append(r.Rolling.lostBefore, dot)
+		}
+	}
+}
+
+// WasLostBeforeRestart reports whether a write was lost before any node was stopped, for example by a forced removal.
+func (r *Run) WasLostBeforeRestart(dot causal.Dot) bool {
+	if !r.Rolling.Begun {
+		return r.Known.IsWriteLost(dot)
+	}
+	return slices.Contains(r.Rolling.lostBefore, dot)
 }
 
 // End implements netsim.ProcessEndHandler.

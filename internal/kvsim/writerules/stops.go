@@ -15,9 +15,10 @@ var _ = define(harness.StopsRules, harness.Rule{
 		if !r.Rolling.Orderly {
 			return nil
 		}
+		isMember := func(s *harness.Server) bool { return r.IsMember(s.Index) }
 		var lost []string
 		for dot, w := range r.Known.AllWrites {
-			if w.Told && !anyServerHas(r, w, func(s *harness.Server) bool { return r.IsMember(s.Index) }) {
+			if w.Told && !r.WasLostBeforeRestart(dot) && !anyServerHas(r, w, isMember) {
 				lost = append(lost, fmt.Sprintf("%s of %s", dot, w.Key))
 			}
 		}
