@@ -45,7 +45,7 @@ type Client struct {
 	session   session
 	watches   map[string]*watcher // by their keys
 	resetAt   netsim.Time         // when a node last started or entered an epoch
-	forgotten hlc.Time            // the highest watermark with which a node has started
+	forgotten hlc.Time            // keys that expired up to this time may have left no trace at a node that has restarted
 
 	task    *task    // nil between operations
 	attempt *attempt // nil between attempts
@@ -100,7 +100,7 @@ func (c *Client) afterBoot(r *harness.Run, o *harness.Observation) {
 	if r.World != nil {
 		c.resetAt = r.World.Now()
 	}
-	c.forgotten = max(c.forgotten, o.Server.Machine.TombstoneWatermark().Clock)
+	c.forgotten = max(c.forgotten, min(o.Server.Machine.TombstoneWatermark().Clock, o.Server.ExpiredAtBoot))
 }
 
 func (c *Client) afterStep(r *harness.Run, o *harness.Observation) {

@@ -8,6 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -30,6 +31,8 @@ type Server struct {
 	Stopping        ShutdownState
 	memory          ruleStates
 	selfObservation Observation // an observation with only server set
+
+	ExpiredAtBoot hlc.Time // keys had expired up to this time, according to the disk
 
 	lowDiskWasFull bool          // lowDiskIsFull when the latest step began
 	LeaverSilence  time.Duration // LongestLeaverSilence when the latest step began
@@ -131,7 +134,9 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 		Run: r, Index: int(boot.ID),
 		Durable: core.Position(boot.Position), Position: core.Position(boot.Position), Settings: config, restored: restored,
 	}
-	machine := shell.NewMachine(boot, &s.Settings, s.openDisk(shell.ReadSteps(boot.Records)))
+	records := shell.ReadSteps(boot.Records)
+	s.ExpiredAtBoot = expiredUpTo(records)
+	machine := shell.NewMachine(boot, &s.Settings, s.openDisk(records))
 	s.Machine = machine
 	s.Life = machine.Incarnation()
 	s.Pages = shell.Pages{
