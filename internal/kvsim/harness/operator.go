@@ -72,6 +72,15 @@ func (o *Operator) Receive(now netsim.Clock, _ netsim.NodeID, p shell.Packet, ou
 	}
 }
 
+// Inside implements lab.Inspectable.
+func (o *Operator) Inside() []string {
+	if o.deadline == 0 {
+		return nil
+	}
+	request, _ := o.plan[o.next].Text()
+	return []string{"waiting for the response to " + request}
+}
+
 // CountRequests adds the outcomes of the operator's requests to s.
 func (o *Operator) CountRequests(s *shell.Stats) {
 	for c := range PointersTo(o.calls) {

@@ -196,9 +196,9 @@ func (s *Server) Inside() []string {
 	m := s.Machine
 	all := shell.DescribeMachine(m)
 	for _, key := range s.Run.Keys {
-		if v := m.Lookup(key); v != nil {
+		if v := s.Lookup(key); v != nil {
 			value := string(v.Value)
-			if value == "" {
+			if v.Deleted {
 				value = "deleted"
 			}
 			all = append(all, fmt.Sprintf("%s = %s, write %s", key, value, v.Dot))
