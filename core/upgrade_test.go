@@ -302,3 +302,32 @@ func TestLeaderIsNamedOnlyAfterUpgrade(t *testing.T) {
 		}
 	}
 }
+
+// TestRangeOfPageIsSentOnlyAfterUpgrade checks that a leader which may run release 0.6.0 gets only the prefix of a strong
+// page. It could not decode the other bounds.
+func TestRangeOfPageIsSentOnlyAfterUpgrade(t *testing.T) {
+	for minRelease, want := range map[release.Number]store.Range{
+		release.V060: {Prefix: "p"},
+		release.V070: {Prefix: "p", After: "p1", End: "p9"},
+	} {
+		c := newClusterOfRelease(t, minRelease)
+		c.do("n1", core.Request{Op: wire.OpPut, Key: "p5", Value: []byte("1"), If: wire.Condition{Asked: true}})
+		c.advance(time.Second)
+		var got []store.Range
+		c.hooks.delivered = func(_ envelope, m *wire.Message, _ bool) {
+			if forward, ok := m.Body.(*wire.Forward); ok {
+				step, err := inner.ReadStep(forward.Value)
+				if err != nil {
+					t.Fatal(err)
+				}
+				got = append(got, step.Query.Range())
+			}
+		}
+		page := wire.Listing{Limit: 1 << 20, Prefix: "p", After: "p1", End: "p9"}
+		c.do("n2", core.Request{Op: wire.OpList, Quorum: true, Value: wire.AppendListing(nil, &page)})
+		c.advance(time.Second)
+		if !slices.Equal(got, []store.Range{want}) {
+			t.Errorf("with the minimum release %v, the leader gets the ranges %+v, want %+v", minRelease, got, want)
+		}
+	}
+}
