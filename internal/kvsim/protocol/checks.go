@@ -197,6 +197,11 @@ func (s *stepChecker) checkRecords(config *view.ShardLog, records []logRecord) e
 // copy may complete the quorum if it has appended the entry during its term, because its outputs wait for the sync.
 func (s *stepChecker) checkApplied(l *log, config *view.ShardLog, id uint64, isOwnTerm bool) error {
 	self := s.Incarnation
+	// A sole voter persists no entries, and shows only the last one of each step. A transfer can end at an earlier one.
+	if l.entries[id] == nil && id < l.head && l.isQuorum(s.Configuration, func(v view.IncarnationID) bool { return l.holds(v, id) }) {
+		l.committed[id] = true
+		return nil
+	}
 	if !l.isQuorum(s.Configuration, func(v view.IncarnationID) bool { return l.holds(v, id) || v == self && isOwnTerm }) {
 		return l.errorf("%s applies entry %s, which is not committed", self, name(id))
 	}
