@@ -47,7 +47,10 @@ func (a *historyChecker) forgetLostAttempts(now Time, sessions map[int]bitset) {
 	}
 }
 
-// mayBeLostFor reports whether reader may have missed e because disks were destroyed.
+// mayBeLostFor reports whether reader may have missed e because disks were destroyed. A successful retry ends that,
+// unless it is the replay of a transaction, whose record can survive on another shard than the lost writes.
 func (a *historyChecker) mayBeLostFor(e, reader *event) bool {
-	return e.lostAt < a.Calls[reader.result].Returned && (!e.mayRunAgain || reader.invoked <= e.knownAt)
+	result := &a.Calls[e.result]
+	hasRunAgain := e.mayRunAgain && reader.invoked > e.knownAt && (!result.Replayed || len(result.Changes) == 1)
+	return e.lostAt < a.Calls[reader.result].Returned && !hasRunAgain
 }
