@@ -76,7 +76,7 @@ func (w *heapWalk) follow(v reflect.Value) {
 			w.follow(v.Elem())
 		}
 	case reflect.Struct:
-		if slices.Contains(w.excluded, t) {
+		if slices.Contains(w.excluded, t) || isProtobufState(t) {
 			return
 		}
 		for i := range v.NumField() {
@@ -97,6 +97,12 @@ func (w *heapWalk) follow(v reflect.Value) {
 		}
 	default:
 	}
+}
+
+// isProtobufState reports whether t is the field of a Raft message that refers to the description of its type. All nodes
+// share that description, and it grows with the first uses of the type, even in other runs.
+func isProtobufState(t reflect.Type) bool {
+	return t.PkgPath() == "google.golang.org/protobuf/internal/impl"
 }
 
 func (w *heapWalk) followElements(v reflect.Value, first int) {

@@ -3,6 +3,8 @@ package volume
 import (
 	"reflect"
 	"testing"
+
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 func TestSizeOf(t *testing.T) {
@@ -18,5 +20,14 @@ func TestSizeOf(t *testing.T) {
 	h.self = h
 	if got := sizeOf(h, reflect.TypeFor[excluded]()); got.bytes < 8000 || got.bytes > 8200 || got.largest != "nested" {
 		t.Errorf("got %+v, want a little over 8000 bytes, the most in nested", got)
+	}
+}
+
+func TestSizeOfOmitsProtobufTypes(t *testing.T) {
+	entry := &raftpb.Entry{Data: make([]byte, 1000)}
+	before := sizeOf(entry).bytes
+	_ = entry.String() // links the message to the description of its type
+	if after := sizeOf(entry).bytes; after != before {
+		t.Errorf("the size has changed from %d to %d bytes", before, after)
 	}
 }

@@ -28,7 +28,7 @@ type memoryMeter struct {
 // memoryBound returns how much memory a node may use beyond its data: a fixed amount, the window and the staged slots
 // of its transfers, and the buffers of its replication streams.
 func (r *run) memoryBound() int {
-	const fixed = 256 << 10
+	const fixed = 216 << 10
 	return fixed + 3*r.scale.config.Limits.WindowBytes + (r.Nodes-1)*r.scale.streamBytes()
 }
 

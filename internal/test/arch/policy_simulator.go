@@ -142,7 +142,7 @@ var simulatorPolicies = []packagePolicy{
 			"./core/...", "./netsim", "./netsim/explore", "./netsim/lab", "./checker", "./internal/impact",
 			"./internal/storm", "./internal/kvsim/...", "./internal/base/bytesvalue", "./internal/base/words",
 		},
-		testAllow: []string{"./netsim/netsimtest/..."},
+		testAllow: []string{"./netsim/netsimtest/...", raft},
 		never:     portable,
 	},
 	{
