@@ -202,7 +202,9 @@ func (a *historyChecker) mayReplayLaterValue(c *Call) bool {
 		return false
 	}
 	for i := range a.Calls {
-		if original := &a.Calls[i]; original.ID == c.ID && original.Status == Failed && !original.Replayed {
+		original := &a.Calls[i]
+		isSameWrite := c.ID != "" && original.ID == c.ID // a key that the client has generated is unknown
+		if isSameWrite && original.Status == Failed && !original.Replayed {
 			return len(original.Results[0].Value) > maxRecordedFailure
 		}
 	}

@@ -70,6 +70,9 @@ func previousCases() []testCase {
 			history: history(create(tooLarge), take(1).failsOn(tooLarge), read(1, "k", ""))},
 		{name: "the replay of a refusal has the current value", history: history(create(tooLarge),
 			take(1).id("x").failsOn(tooLarge), send(0, put("k", put2)), take(1).id("x").failsOn(put2).with(replayed))},
+		{name: "likewise, if the client has generated the idempotency key", history: history(create(put1),
+			send(0, swap("k", put2, put1)).failsOn(put1), send(0, put("k", tooLarge)), send(0, put("k", put2)),
+			send(0, swap("k", put2, put1)).failsOn(put2).with(replayed))},
 	}
 }
 
