@@ -38,6 +38,8 @@ func (s *Server) observeStep(outbox *shell.Outbox) {
 	if s.elected && s.Adopted != nil {
 		r.observeElection(s)
 	}
+	r.observeRivalEntries(s)
+	s.configLog.apply(out.Records)
 	r.observeCauses(s)
 	if !s.Stepped {
 		s.Stepped, s.watched = true, true
@@ -216,6 +218,7 @@ func (r *Run) observeNewIncarnation(s *Server) {
 	r.Known.addIncarnation(s.Life, s.Index)
 	s.Have = s.Machine.Applied().CopyInto(s.Have)
 	s.Adopted = nil
+	s.configLog = nil
 	r.CheckRules(AtNewIncarnation, Observation{Server: s})
 	r.markDestroyedWrites()
 }

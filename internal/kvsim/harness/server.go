@@ -62,6 +62,7 @@ type Server struct {
 	Durable     core.Position // durable log position, as reported to the machine
 	restored    []byte        // see restoreAgainIfNeeded
 	Ledger      DiskRecordTracker
+	configLog   configLogEntries
 	syncedUnder *view.Configuration // the configuration when all records were last synced
 	syncedIndex uint64              // the applied index of the configuration log at that time
 
@@ -136,6 +137,7 @@ func (r *Run) bootServer(boot netsim.Boot[shell.Packet]) netsim.Node[shell.Packe
 	}
 	records := shell.ReadSteps(boot.Records)
 	s.ExpiredAtBoot = expiredUpTo(records)
+	s.configLog.apply(records)
 	machine := shell.NewMachine(boot, &s.Settings, s.openDisk(records))
 	s.Machine = machine
 	s.Life = machine.Incarnation()
