@@ -46,6 +46,7 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 		call.QuorumUp = r.hadQuorum(i)
 		call.KeysWithoutTime = r.keysWithoutTime(call)
 		call.LostAt = r.lostAt(i).Duration()
+		call.LostKeys = r.lostKeys(call)
 		call.Unlogged = r.isUnlogged(i)
 		call.BeforeUpgrade = r.wasBeforeUpgrade(netsim.Time(call.Returned))
 	}

@@ -46,6 +46,35 @@ func (r *run) lostAt(i int) netsim.Time {
 	return 0
 }
 
+// lostKeys returns the value of call.LostKeys. A transaction within one shard survives or is lost with its record.
+func (r *run) lostKeys(call *oracle.Call) (keys []string) {
+	if !call.Replayed || len(r.Losses) == 0 || !r.spansShards(call) {
+		return nil
+	}
+	for _, change := range call.Changes {
+		part := &oracle.Call{Changes: []oracle.Change{change}}
+		for n, l := range r.Losses {
+			if destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], part) {
+				keys = append(keys, change.Key)
+				break
+			}
+		}
+	}
+	return keys
+}
+
+// spansShards reports whether the keys that call writes have ever been in different shards.
+func (r *run) spansShards(call *oracle.Call) bool {
+	for _, l := range r.layouts {
+		for _, change := range call.Changes {
+			if l.Layout.Owner(shard.SlotOf(change.Key)) != l.Layout.Owner(shard.SlotOf(call.Changes[0].Key)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // destroysLogMajority reports whether the last of losses was a voter of a log of c for a key that call writes, so that
 // more than half of that log's voters are gone. Unmount faults together with the loss of a minority do not count.
 func destroysLogMajority(c *view.Configuration, losses []harness.Loss, call *oracle.Call) bool {

@@ -26,7 +26,7 @@ func (r *valueCheck) violation(rule Rule, format string, args ...any) *Violation
 // whyWriteMustBeVisible returns a phrase that says why the value must reflect a write, or "" if it need not.
 func (r *valueCheck) whyWriteMustBeVisible(w *write) string {
 	switch {
-	case w.event == r.reader || w.deletesAbsentKey || r.mayBeLostFor(w.event, r.reader):
+	case w.event == r.reader || w.deletesAbsentKey || r.mayBeLostFor(w, r.reader):
 		return ""
 	case r.call.Torn && !r.call.Final && len(r.Calls[w.result].Changes) > 1:
 		return ""

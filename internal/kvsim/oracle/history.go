@@ -63,6 +63,9 @@ type Call struct {
 	Unlogged bool
 	// LostAt is the time from which this write may be lost with destroyed disks (see DestroyedDisks), or zero.
 	LostAt Time
+	// LostKeys lists the keys of a replayed transaction whose shard was destroyed. The replay does not prove that their
+	// writes have survived, because its record can be on another shard.
+	LostKeys []string
 	// Imported is the revision in the backup if the call stands for an import, and otherwise zero.
 	Imported uint64
 	// BeforeUpgrade is true if the minimum release was below 0.7.0 until the call returned.

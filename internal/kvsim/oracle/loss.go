@@ -1,6 +1,9 @@
 package oracle
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // A command that is lost with more than half of its shard's disks loses its idempotency record too. It may therefore
 // take effect, vanish, and take effect again when it is retried.
@@ -47,10 +50,12 @@ func (a *historyChecker) forgetLostAttempts(now Time, sessions map[int]bitset) {
 	}
 }
 
-// mayBeLostFor reports whether reader may have missed e because disks were destroyed. A successful retry ends that,
-// unless it is the replay of a transaction, whose record can survive on another shard than the lost writes.
-func (a *historyChecker) mayBeLostFor(e, reader *event) bool {
-	result := &a.Calls[e.result]
-	hasRunAgain := e.mayRunAgain && reader.invoked > e.knownAt && (!result.Replayed || len(result.Changes) == 1)
-	return e.lostAt < a.Calls[reader.result].Returned && !hasRunAgain
+// mayBeLostFor reports whether reader may have missed w because disks were destroyed. A successful retry ends that,
+// except for its Call.LostKeys.
+func (a *historyChecker) mayBeLostFor(w *write, reader *event) bool {
+	isRetried := w.mayRunAgain && reader.invoked > w.knownAt
+	if isRetried && !slices.Contains(a.Calls[w.result].LostKeys, w.Key) {
+		return false
+	}
+	return w.lostAt < a.Calls[reader.result].Returned
 }

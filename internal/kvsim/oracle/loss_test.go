@@ -42,3 +42,31 @@ func TestLostCommand(t *testing.T) {
 		})
 	}
 }
+
+// TestPartlyLostTransaction checks a transaction that is replayed after the shard of its key "a" was destroyed.
+func TestPartlyLostTransaction(t *testing.T) {
+	transaction := send(0, put("a", put1), put("b", put1)).id("x").creates()
+	first, replay := transaction.ends(Unknown), transaction.with(replayed).at(20, 21)
+	first.LostAt = 10 * time.Second
+	for _, test := range []struct {
+		name     string
+		lostKeys []string
+		read     call
+		rule     Rule
+	}{
+		{"the destroyed key is missing", []string{"a"}, read(1, "a", "", "b", put1), Rule{}},
+		{"the other key is missing", []string{"a"}, read(1, "a", put1, "b", ""), ruleStale},
+		{"both keys are in one shard", nil, read(1, "a", "", "b", ""), ruleStale},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			replay.LostKeys = test.lostKeys
+			var got Violation
+			if v := Check(history(first, replay, test.read.with(final))); v != nil {
+				got = *v
+			}
+			if got.Rule != test.rule.Name {
+				t.Errorf("got %q (%s), want %q", got.Rule, got.Explanation, test.rule.Name)
+			}
+		})
+	}
+}
