@@ -180,6 +180,22 @@ func TestObserver(t *testing.T) {
 			s.config = &both
 			s.replicate(first, 2)
 		}, ""},
+		{"transfer up to an earlier entry of a sole voter", 1, func(s *script) {
+			s.apply(1, scriptedLog, entry(1, 2, nil).ID)
+			s.sync(1)
+			s.apply(2, scriptedLog, first.ID)
+		}, ""},
+		{"transfer beyond the last entry of a sole voter", 1, func(s *script) {
+			s.apply(1, scriptedLog, first.ID)
+			s.sync(1)
+			s.apply(2, scriptedLog, entry(1, 2, nil).ID)
+		}, "applies entry 1.2, which is not committed"},
+		{"transfer up to a term in which a sole voter had no entry", 1, func(s *script) {
+			s.elect(2, 1)
+			s.apply(1, scriptedLog, entry(2, 1, nil).ID)
+			s.sync(1)
+			s.apply(2, scriptedLog, first.ID)
+		}, "applies entry 1.1, which is not committed"},
 		{"commit by one of two", 2, func(s *script) { s.apply(1, scriptedLog, first.ID) }, "not committed"},
 		{"figure 8 of the Raft paper", 5, func(s *script) {
 			s.replicate(first, 1, 2)
