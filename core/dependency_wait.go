@@ -27,7 +27,7 @@ func (rt *callRouter) serveWhenDependenciesMet(c *call) {
 		rt.parkForDependency(c, missing)
 		return
 	}
-	if !rt.isHeld(c) {
+	if !rt.postponesForClocks(c) && !rt.isHeld(c) {
 		rt.executeCall(c)
 	}
 }
@@ -160,6 +160,7 @@ func (rt *callRouter) checkParkedCalls() error {
 		case rt.waiting.ready.contains(c):
 		case c.waitIndex >= 0 && rt.store.Applied().At(c.slot).Covers(c.missing):
 			return fmt.Errorf("request for key %q is waiting for write %s, which is already applied", c.key, c.missing)
+		case rt.awaitingClocks && !rt.clocks.settled:
 		case c.waitIndex < 0 && (!rt.postponed || rt.catchUp.canAcceptWrites()) && c.hold == nil && max(c.epoch, c.context.Epoch) <= rt.configuration.Epoch:
 			return fmt.Errorf("request for key %q is waiting although this node has caught up: the request needs configuration epoch %d, and the current epoch is %d",
 				c.key, max(c.epoch, c.context.Epoch), rt.configuration.Epoch)

@@ -173,6 +173,7 @@
 //	clock_skew.go         the time of the majority, and the time for timestamps
 //	clock_bounds.go       bounds on the time from several clocks
 //	clock_confirmation.go new readings before a time to live starts ahead of the local clock
+//	clock_wait.go         plain requests that wait for the members' clocks after a start
 //	clock_alarms.go       reporting wrong clocks
 //	problems.go           the bad links, slow disks and failing shards that an operator should know of
 //	lag.go                how far this node is behind the other replicas

@@ -206,6 +206,9 @@ func (m *Machine) runPendingWork() {
 	if m.router.postponed {
 		m.router.resumePostponedCalls()
 	}
+	if m.router.awaitingClocks {
+		m.router.resumeCallsAwaitingClocks()
+	}
 	if m.waiting.len() > 0 {
 		m.router.resumeReadyCalls()
 	}

@@ -25,6 +25,7 @@ type callRouter struct {
 	waiting    *waitingCalls
 	losses     *lossDetector
 	catchUp    *catchUpTracker
+	clocks     *clockTracker
 	responder  *responder
 	forwarding *callForwarder
 	executor   *plainExecutor
@@ -32,6 +33,7 @@ type callRouter struct {
 	seeker     *clusterSeeker
 
 	postponed            bool   // some calls are waiting until this node accepts writes
+	awaitingClocks       bool   // some calls are waiting for the members' clocks
 	resumedBytes         int    // cost of the parked calls that this step has resumed
 	seenIntentChanges    uint64 // store.TransactionChangeCount when the calls blocked by intents were last checked
 	intentWaitProgressed bool   // one of those calls has made progress since
@@ -213,6 +215,9 @@ func (rt *callRouter) serveListing(c *call) {
 	}
 	if !rt.catchUp.canAcceptWrites() { // even old keys may still be missing here
 		rt.postponeCall(c, rt.config.RetryInterval)
+		return
+	}
+	if !q.Decisions && rt.postponesForClocks(c) {
 		return
 	}
 	if !q.Partial && rt.lister.mayBeMissingKeys(c) {

@@ -205,6 +205,7 @@ func (m *Machine) connectCalls() {
 		replicaState: state,
 		commands:     &m.commands,
 		contests:     &m.contests,
+		clocks:       &m.clocks,
 		confirmer:    &m.confirmer,
 		lister:       &m.lister,
 		transfers:    &m.transfers,

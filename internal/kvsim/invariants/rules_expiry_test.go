@@ -51,6 +51,15 @@ func shiftWriteTime(status wire.Status, in netsim.Time) injector {
 	}
 }
 
+var _ = injectDuringRun("read.waits_for_the_time", func(r *run, o *harness.Observation) func() {
+	s := o.Server
+	if _, isRelayed := harness.ReceivedBody[*wire.Reply](r.Run); isRelayed || o.Response.Status != wire.StatusFound {
+		return nil
+	}
+	hasClock := &harness.ProcessState[noderules.PeerClock](s).Received
+	return undoAll(replace(hasClock, false), replace(&s.Times.Entered, s.Now()), replace(&o.Response.Expires, 1))
+})
+
 var _ = injectDuringRun("write.waits_for_the_time", func(r *run, o *harness.Observation) func() {
 	s := o.Server
 	if s.Adopted == nil || !s.Machine.IsMemberUp((s.Adopted.MemberOf(s.Life)+1)%len(s.Adopted.Members)) {

@@ -39,6 +39,25 @@ var _ = define(harness.ExpiryRules, harness.Rule{
 })
 
 var _ = define(harness.ExpiryRules, harness.Rule{
+	Name: "read.waits_for_the_time", Spec: 17, At: harness.AtReply,
+	Description: "A node that has just started returns no value of its own that has expired by its clock, until " +
+		"another member has sent its clock, or the wait for the members' clocks has timed out.",
+	Check: func(r *harness.Run, o *harness.Observation) error {
+		s, response := o.Server, o.Response
+		if response.Status != wire.StatusFound || response.Expires == 0 || harness.ProcessState[PeerClock](s).Received {
+			return nil
+		}
+		_, isRelayed := harness.ReceivedBody[*wire.Reply](r)
+		hasTimedOut := s.Elapsed(s.Times.Entered) >= netsim.Time(s.Settings.SuspectAfter)
+		if late := s.Input.Wall - response.Expires.Millis(); late > 0 && !isRelayed && !hasTimedOut {
+			return fmt.Errorf("%s responded to %s with a value that expired %d ms ago, before any member had sent its clock",
+				r.Names[s.Index], r.NameOf(o.Call), late)
+		}
+		return nil
+	},
+})
+
+var _ = define(harness.ExpiryRules, harness.Rule{
 	Name: "copy.begins_at_the_watermark", Spec: 18, Scenario: "collecting", At: harness.AtSendTransfer,
 	Description: "Before a state transfer begins, the receiver knows the watermark up to which the source has " +
 		"collected tombstones.",

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -35,10 +36,11 @@ var _ = define(harness.RequestsRules, harness.Rule{
 	Description: "An owner responds immediately if it has all writes on which the request depends. A write may wait " +
 		"after a restart or a pause, or while the disk is full. A step that has resumed its share of the waiting " +
 		"requests may leave the others to the next step, for which it must set its timer to the present. " +
-		"A read of a cold value may wait for the node's disk, or for a sibling if the disk has failed to deliver it.",
+		"A read of a cold value may wait for the node's disk, or for a sibling if the disk has failed to deliver it. " +
+		"After a start, a read or deletion may wait for the members' clocks if its key has expired by the node's own.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, request, need := o.Server, o.Call.Request, &o.Call.Need
-		if request.Op == wire.OpGet && awaitsValue(s, o.Call) {
+		if request.Op == wire.OpGet && awaitsValue(s, o.Call) || awaitsClocks(s, o.Call) {
 			return nil
 		}
 		c, slot := s.Machine.Configuration(), shard.SlotOf(request.Key)
@@ -60,6 +62,23 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		return nil
 	},
 })
+
+// expiredRequests holds the requests whose key had expired by the clock of a process while they were waiting there.
+type expiredRequests map[*harness.Call]bool
+
+// awaitsClocks reports whether a request may be waiting for the members' clocks. The node notices the timeout of that
+// wait at its next heartbeat (§17).
+func awaitsClocks(s *harness.Server, c *harness.Call) bool {
+	began := max(s.Waits.First, s.Waits.Awake)
+	if c.Request.Op == wire.OpPut || s.Waits.Now > began+s.Settings.SuspectAfter+s.Settings.HeartbeatInterval {
+		return false
+	}
+	expired := harness.ProcessState[expiredRequests](s)
+	if v := s.Machine.Lookup(c.Request.Key); v != nil && v.ExpiredBy(hlc.At(s.Input.Wall)) {
+		harness.SetMapEntry(expired, c, true)
+	}
+	return (*expired)[c]
+}
 
 // forwardsForLowDisk reports whether an owner may leave a write to another one, because its disk is low on space. It
 // must delete a key itself, unless it may have dropped the value (§3).
