@@ -2,6 +2,7 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -26,16 +27,17 @@ func (rt *callRouter) postponesForClocks(c *call) bool {
 
 // mayFindExpiredKey reports whether the plain call c may depend on a value that has expired by the local clock.
 func (rt *callRouter) mayFindExpiredKey(c *call) bool {
-	local := hlc.At(rt.clocks.localMillis())
 	if c.op == wire.OpList {
-		due := rt.store.NextExpiryTime()
-		return due != 0 && due <= local
+		return true // such a value may be in an intent, or arrive while a watch is waiting
 	}
 	if c.needsQuorum() || c.overwritesBlindly() || c.isImport() || shard.IsSystemKey(c.key) {
 		return false
 	}
 	v, _ := rt.store.Lookup(c.key)
-	return v != nil && v.ExpiredBy(local)
+	if c.hold != nil {
+		v = apply.WithCommitted(c.hold.committed, c.key, v)
+	}
+	return v != nil && v.ExpiredBy(hlc.At(rt.clocks.localMillis()))
 }
 
 // resumeCallsAwaitingClocks continues the calls that postponesForClocks has delayed, once the wait has ended.

@@ -74,6 +74,8 @@ func (rt *callRouter) describeWait(c *call) string {
 	case max(c.epoch, c.context.Epoch) > rt.configuration.Epoch:
 		return fmt.Sprintf("the request needs epoch %d, but this node is at epoch %d",
 			max(c.epoch, c.context.Epoch), rt.configuration.Epoch)
+	case rt.awaitingClocks:
+		return "this node has just started, and needs the clocks of the other members to know which keys have expired"
 	default:
 		return "this node must first catch up on the writes that it missed"
 	}

@@ -51,10 +51,12 @@ func (r *run) lostKeys(call *oracle.Call) (keys []string) {
 	if !call.Replayed || len(r.Losses) == 0 || !r.spansShards(call) {
 		return nil
 	}
+	invoked := netsim.Time(r.log.FirstAttempt(call).Invoked)
 	for _, change := range call.Changes {
 		part := &oracle.Call{Changes: []oracle.Change{change}}
 		for n, l := range r.Losses {
-			if destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], part) {
+			isLater := l.At >= invoked || r.Known.HasWrittenSince(l.Life, invoked)
+			if isLater && destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], part) {
 				keys = append(keys, change.Key)
 				break
 			}

@@ -37,7 +37,7 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		"after a restart or a pause, or while the disk is full. A step that has resumed its share of the waiting " +
 		"requests may leave the others to the next step, for which it must set its timer to the present. " +
 		"A read of a cold value may wait for the node's disk, or for a sibling if the disk has failed to deliver it. " +
-		"After a start, a read or deletion may wait for the members' clocks if its key has expired by the node's own.",
+		"After a start, a request other than a PUT may wait for the members' clocks if its key has expired by the node's own.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		s, request, need := o.Server, o.Call.Request, &o.Call.Need
 		if request.Op == wire.OpGet && awaitsValue(s, o.Call) || awaitsClocks(s, o.Call) {
@@ -70,7 +70,8 @@ type expiredRequests map[*harness.Call]bool
 // wait at its next heartbeat (§17).
 func awaitsClocks(s *harness.Server, c *harness.Call) bool {
 	began := max(s.Waits.First, s.Waits.Awake)
-	if c.Request.Op == wire.OpPut || s.Waits.Now > began+s.Settings.SuspectAfter+s.Settings.HeartbeatInterval {
+	hasTimedOut := s.Waits.Now > began+s.Settings.SuspectAfter+s.Settings.HeartbeatInterval
+	if c.Request.Op == wire.OpPut || hasTimedOut || s.Run.IsReady(s) {
 		return false
 	}
 	expired := harness.ProcessState[expiredRequests](s)
