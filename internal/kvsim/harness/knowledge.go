@@ -365,7 +365,8 @@ func (g *Knowledge) addWrite(dot causal.Dot, w Write, key int) {
 	}
 }
 
-// dropWritesAfter drops the writes of a replica after seq, which a crash lost before they were revealed.
+// dropWritesAfter drops the writes of a replica after seq, which a crash has lost. They were never revealed, unless a
+// disk has lied.
 func (g *Knowledge) dropWritesAfter(replica causal.ReplicaID, seq uint64) {
 	if g.LastSeqOf(replica) <= seq {
 		return
@@ -374,6 +375,9 @@ func (g *Knowledge) dropWritesAfter(replica causal.ReplicaID, seq uint64) {
 	for _, w := range stream[kept:] {
 		if w.Call != nil && w.Call.Write.Replica == replica && w.Call.Write.Seq > seq {
 			w.Call.Write = causal.Dot{}
+		}
+		if w.Call != nil && w.Told && w.Call.Undone == (WriteOrder{}) {
+			w.Call.Undone = w.Order
 		}
 	}
 	clear(stream[kept:])

@@ -85,7 +85,7 @@ func (r *run) checkedHistory() (kept []checker.Operation, of []int32) {
 	for i := range r.history.operations {
 		version := r.history.versions[i]
 		if r.history.operations[i].Outcome == checker.Indeterminate {
-			version = r.opStates[r.history.of[i]].Write
+			version = r.writeInHistory(r.history.of[i]).Dot
 		}
 		o := r.history.operations[i]
 		if r.Impact.DiskLied && o.Returned >= int64(r.Impact.DiskLiedAt) { // the guarantees end at the crash that exposed a false sync
@@ -117,10 +117,23 @@ func (r *run) completeHistory() {
 		if o.Outcome != checker.Indeterminate {
 			continue
 		}
-		if w := r.Known.LookupWrite(r.opStates[r.history.of[i]].Write); w != nil {
-			o.Version, o.Stamp = w.Order.Dot.String(), stampOf(w.Order)
+		if order := r.writeInHistory(r.history.of[i]); order.Dot != (causal.Dot{}) {
+			o.Version, o.Stamp = order.Dot.String(), stampOf(order)
 		}
 	}
+}
+
+// writeInHistory returns the write that an operation has made, or zero. A write that a false sync has undone counts if
+// a client may have read it, because the history ends before its loss.
+func (r *run) writeInHistory(opIndex int32) harness.WriteOrder {
+	state := &r.opStates[opIndex]
+	if r.Impact.DiskLied && state.Undone != (harness.WriteOrder{}) {
+		return state.Undone
+	}
+	if w := r.Known.LookupWrite(state.Write); w != nil {
+		return w.Order
+	}
+	return harness.WriteOrder{}
 }
 
 // closeHistory adds the writes that are in flight at the end of the run, since they may have taken effect.
