@@ -3,6 +3,8 @@
 package main
 
 import (
+	"crypto/rand"
+	"encoding/base64"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -10,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/test/api"
+	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -87,4 +90,30 @@ func TestRestoreBeyondMemory(t *testing.T) {
 	for i := range keys {
 		c.until(t, 0, fmt.Sprint(keysPath, i), func(r api.Response) bool { return strings.Contains(r.Text, value(i)) })
 	}
+}
+
+// TestRestoreWithCgo restores eight times the memory limit at a node whose Pebble uses the C allocator. That is the
+// default of "go install" on a machine with a C compiler, which this test needs.
+func TestRestoreWithCgo(t *testing.T) {
+	tier.Full(t)
+	t.Setenv("CGO_ENABLED", "1")
+	program := filepath.Join(t.TempDir(), "kvnode")
+	requireNoError(t, nodeproc.Build(program))
+
+	const limit, size = 96 << 20, 16 << 10
+	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 1), fmt.Sprint("MAX_MEMORY=", limit))
+	c.startAll(t)
+	random := make([]byte, base64.StdEncoding.DecodedLen(size))
+	for i := range 8 * limit / size {
+		_, _ = rand.Read(random) // never fails
+		c.write(t, 0, "PUT", fmt.Sprint(keysPath, i), `{"value":"`+base64.StdEncoding.EncodeToString(random)+`"}`)
+	}
+	path := filepath.Join(t.TempDir(), "backup")
+	command(t, exitOK, "backup", "--cluster", c.Addresses[0], path)
+	c.Nodes[0].Kill()
+
+	c.Data, c.Program = t.TempDir(), program
+	command(t, exitOK, "restore", "--data-dir", c.DataDir(0), path)
+	c.startAll(t)
+	c.wantPeakMemoryWithin(t, limit-limit/8) // the executable needs the rest
 }
