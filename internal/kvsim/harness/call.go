@@ -53,7 +53,7 @@ type Call struct {
 	Proxied          bool       // a read that an owner passed to another replica
 	Waited           bool       // it had to wait for the writes that it depends on
 	Write            causal.Dot // the write that a PUT or DELETE has made, or zero
-	Undone           WriteOrder // its first write that was revealed to a client and then dropped, or zero
+	Undone           WriteOrder // its first revealed write that was dropped after a false sync, or zero
 	TombstoneDropped bool       // the key was not found, and its tombstone had been collected
 
 	// An admin request.

@@ -376,9 +376,6 @@ func (g *Knowledge) dropWritesAfter(replica causal.ReplicaID, seq uint64) {
 		if w.Call != nil && w.Call.Write.Replica == replica && w.Call.Write.Seq > seq {
 			w.Call.Write = causal.Dot{}
 		}
-		if w.Call != nil && w.Told && w.Call.Undone == (WriteOrder{}) {
-			w.Call.Undone = w.Order
-		}
 	}
 	clear(stream[kept:])
 	g.Writes[replica] = stream[:kept]
@@ -386,6 +383,19 @@ func (g *Knowledge) dropWritesAfter(replica causal.ReplicaID, seq uint64) {
 	for key := range g.ByKey {
 		g.ByKey[key], g.Collected[key] = slices.DeleteFunc(g.ByKey[key], gone), slices.DeleteFunc(g.Collected[key], gone)
 	}
+}
+
+// undoWritesAfter drops the writes of a replica after seq. Once a disk has lied, it keeps the revealed ones in
+// Call.Undone, since the history may contain a read of them.
+func (r *Run) undoWritesAfter(replica causal.ReplicaID, seq uint64) {
+	if r.Impact.DiskLied {
+		for _, w := range r.Known.WritesOf(replica, seq) {
+			if w.Call != nil && w.Told && w.Call.Undone == (WriteOrder{}) {
+				w.Call.Undone = w.Order
+			}
+		}
+	}
+	r.Known.dropWritesAfter(replica, seq)
 }
 
 // LatestCoveredWrite returns the latest write of a key that a vector covers and that is not lost, or nil.

@@ -26,3 +26,31 @@ func TestKnowledgeRejectsDots(t *testing.T) {
 		t.Errorf("a dot that nobody saw cannot be used again: %v", err)
 	}
 }
+
+func TestOnlyFalseSyncUndoesRevealedWrite(t *testing.T) {
+	dot := causal.Dot{Replica: 2, Seq: 1}
+	for name, test := range map[string]struct {
+		diskLied, isRevealed bool
+		want                 causal.Dot
+	}{
+		"after a false sync":    {diskLied: true, isRevealed: true, want: dot},
+		"before any false sync": {isRevealed: true},
+		"never revealed":        {diskLied: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var r Run
+			r.Known.reset(6, 2)
+			r.Impact.DiskLied = test.diskLied
+			call := &Call{Write: dot}
+			r.Known.addWrite(dot, Write{Call: call, Told: test.isRevealed}, 0)
+
+			r.undoWritesAfter(dot.Replica, 0)
+			if call.Undone.Dot != test.want {
+				t.Errorf("the undone write is %s, want %s", call.Undone.Dot, test.want)
+			}
+			if r.Known.LookupWrite(dot) != nil {
+				t.Error("the write is still known")
+			}
+		})
+	}
+}

@@ -46,7 +46,7 @@ func (r *Run) rollBackConfiguration(s *Server) {
 		return
 	}
 	for id := c.NextReplica; int(id) < len(g.Replicas); id++ { // these ids will be assigned again
-		g.dropWritesAfter(id, g.Replicas[id].shown)
+		r.undoWritesAfter(id, g.Replicas[id].shown)
 	}
 	g.Newest = c
 	g.Replicas = g.Replicas[:min(len(g.Replicas), int(c.NextReplica))]

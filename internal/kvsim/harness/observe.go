@@ -247,7 +247,7 @@ func (r *Run) observeRecoveredState(s *Server) {
 		if c != nil && own < c.NextReplica {
 			kept, _ = minAppliedSeq(have, c.Assignment(own))
 		}
-		r.Known.dropWritesAfter(own, max(kept, r.Known.Replicas[id].shown)) // peers may hold more writes of an ended incarnation
+		r.undoWritesAfter(own, max(kept, r.Known.Replicas[id].shown)) // peers may hold more writes of an ended incarnation
 		if isSoleVoter {
 			l.rewind(max(kept, r.Known.Replicas[id].shown))
 		}

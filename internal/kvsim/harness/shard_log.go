@@ -158,7 +158,7 @@ func (r *Run) commitThrough(s *Server, l *LogHistory, id uint64) {
 	if l.head != 0 && !l.includes(id, l.head) {
 		for dot := range g.WritesOf(l.id, 0) {
 			if !l.includes(id, dot.Seq) { // a later leader has replaced its entry
-				g.dropWritesAfter(l.id, dot.Seq-1)
+				r.undoWritesAfter(l.id, dot.Seq-1)
 				break
 			}
 		}

@@ -127,7 +127,7 @@ func (r *run) completeHistory() {
 // a client may have read it, because the history ends before its loss.
 func (r *run) writeInHistory(opIndex int32) harness.WriteOrder {
 	state := &r.opStates[opIndex]
-	if r.Impact.DiskLied && state.Undone != (harness.WriteOrder{}) {
+	if state.Undone != (harness.WriteOrder{}) {
 		return state.Undone
 	}
 	if w := r.Known.LookupWrite(state.Write); w != nil {
