@@ -84,3 +84,18 @@ func TestDeletionOfExpiredKeyWaitsForClocks(t *testing.T) {
 		t.Errorf("got %v, want %v", got, wire.StatusNotFound)
 	}
 }
+
+func TestWatchWaitsForClocks(t *testing.T) {
+	c := newClusterAwaitingClocks(t, 1, 0)
+	id := c.do("n1", c.listRequest(wire.Listing{Since: &wire.ChangesSince{}, Limit: 10}))
+	c.advance(700 * time.Millisecond)
+	if got := c.answer(id); got != "waiting" {
+		t.Fatalf("without the clocks, the watch is %s", got)
+	}
+
+	clear(c.cut)
+	c.advance(2 * time.Second)
+	if _, err := wire.ReadPart(c.replies[id].Value); err != nil {
+		t.Errorf("with the clocks, the watch is %s: %v", c.answer(id), err)
+	}
+}
