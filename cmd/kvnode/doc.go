@@ -10,7 +10,7 @@
 //	run_node.go                 running a single node until SIGTERM or SIGINT
 //	data_dir.go                 choosing and opening the data directory
 //	memory_limit.go             the memory limits of the container (cgroup) and of the garbage collector
-//	memory_cgo.go               whether Pebble allocates outside the Go heap; also memory_nocgo.go
+//	memory_cgo.go               the C allocator, which Pebble uses in builds with cgo; also memory_nocgo.go
 //	logging.go, pprof.go        --log-format and --log-level, ignoring SIGHUP and SIGPIPE; pprof at --debug-address
 //	security_settings.go        TLS and authentication settings, and the files in the security directory (--certs-dir)
 //	generate_certs.go           kvnode certs, which generates certificates and secrets

@@ -112,7 +112,8 @@ func TestRestoreWithCgo(t *testing.T) {
 	command(t, exitOK, "backup", "--cluster", c.Addresses[0], path)
 	c.Nodes[0].Kill()
 
-	c.Data, c.Program = t.TempDir(), program
+	c.Data = t.TempDir()
+	c.Program = program
 	command(t, exitOK, "restore", "--data-dir", c.DataDir(0), path)
 	c.startAll(t)
 	c.wantPeakMemoryWithin(t, limit-limit/8) // the executable needs the rest
