@@ -102,22 +102,31 @@ func (p *planner) removeWithoutHandover(m *Member) (obstacle string) {
 	return ""
 }
 
-// logThatBlocksRemoval returns a shard log that needs the given unavailable voter, or nil. A sealed log commits nothing
-// more, and an available half of its voters includes one with all its entries. Evictions do not rely on that, because
-// release 0.6.0 applies them too.
+// logThatBlocksRemoval returns a shard log that needs the given unavailable voter, or nil. An available half of the
+// voters includes one with all committed entries. That is enough if the log is sealed, or if all other voters are being
+// removed, which makes this half a quorum. Evictions do not rely on that, because release 0.6.0 applies them too.
 func (c observed) logThatBlocksRemoval(voter IncarnationID) *ShardLog {
 	for i := range c.Logs {
 		l := &c.Logs[i]
 		available := 0
+		othersGo := true
 		for _, other := range l.Voters {
 			if c.isAvailable(other) {
 				available++
+			} else if !c.isEndedOrRemoved(other) {
+				othersGo = false
 			}
 		}
-		isPreserved := l.Fixed && 2*available >= len(l.Voters)
+		isPreserved := (l.Fixed || othersGo) && 2*available >= len(l.Voters)
 		if !isPreserved && c.needsVoter(l, voter, c.isAvailable) {
 			return l
 		}
 	}
 	return nil
+}
+
+// isEndedOrRemoved reports whether an incarnation has ended, or its removal has been accepted.
+func (c *Configuration) isEndedOrRemoved(life IncarnationID) bool {
+	i := c.MemberOf(life)
+	return i < 0 || c.Members[i].Draining || c.Members[i].Leaving
 }
