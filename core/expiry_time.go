@@ -23,7 +23,7 @@ func (rs *replicaState) expiresByTimestamps() bool { return rs.schema < reachedS
 
 // now returns the time up to which keys have expired at this node. It is never zero.
 func (e *expiryClock) now() hlc.Time {
-	now := max(hlc.At(e.clocks.agreedMillis()), hlc.EndOf(e.reached))
+	now := max(hlc.At(e.clocks.agreedMillis()), hlc.EndOf(max(e.reached, e.seenReached)))
 	if !e.expiresByTimestamps() {
 		return now
 	}

@@ -294,6 +294,8 @@ func (m *Machine) updateReadOnlyState(full bool) {
 	if m.readOnly {
 		m.probe(ProbeFull)
 		m.transfers.abortAll() // their data could not be persisted
+	} else {
+		m.advanceReached(m.seenReached)
 	}
 }
 

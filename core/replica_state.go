@@ -20,6 +20,7 @@ type replicaState struct {
 	*placement
 	clock        hlc.Clock
 	reached      int64 // the latest expiry time that this node has seen pass, in milliseconds; see expiry_time.go
+	seenReached  int64 // like reached, but it also advances while the node is read-only, and is lost in a restart
 	store        *store.Store
 	values       *loader.Loader
 	lastWriteSeq uint64    // sequence number of the last write under this node's replica id
@@ -71,6 +72,7 @@ func readReached(r *codec.Reader) int64 {
 
 // advanceReached is like advanceClock, for a time in milliseconds that a majority of the clocks has reached.
 func (rs *replicaState) advanceReached(millis int64) {
+	rs.seenReached = max(rs.seenReached, millis)
 	if millis > rs.reached && !rs.readOnly {
 		rs.reached = millis
 		rs.clock.Observe(hlc.At(millis))
