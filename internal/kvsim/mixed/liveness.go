@@ -69,7 +69,8 @@ func (r *run) checkLiveness() *oracle.Violation {
 		}
 		first, last := &r.log.Attempts[calls[0]], calls[len(calls)-1]
 		call := &r.log.Calls[last]
-		isDegraded := isFinal && r.plan[operation].Request.(workload.Request).Kind == workload.Snapshot && (call.Torn || !call.Barrier)
+		request, _ := r.plan[operation].Request.(workload.Request)
+		isDegraded := isFinal && request.Kind == workload.Snapshot && (call.Torn || !call.Barrier)
 		switch {
 		case call.Status == oracle.OK && !isDegraded, call.Status == oracle.Failed, call.Status == oracle.Reused:
 		case r.isProbe(operation):
@@ -77,6 +78,7 @@ func (r *run) checkLiveness() *oracle.Violation {
 				"%s did not succeed at %s, although that node and a majority of each shard had been undisturbed for %v",
 				call.Name, r.Names[first.Node], recoveryTime)}
 		case !isFinal, r.HasHitLowLimit(first.At):
+		case request.Kind == workload.Wait && r.isLeaseProlonged():
 		case r.log.Attempts[last].Request.Quorum && r.HasOldNode(): // the previous release has no strong reads
 		default:
 			return &oracle.Violation{Rule: liveness.Name, Call: last, Explanation: fmt.Sprintf(
@@ -85,6 +87,16 @@ func (r *run) checkLiveness() *oracle.Violation {
 		}
 	}
 	return nil
+}
+
+// isLeaseProlonged reports whether a clock has been wrong, and the final command on the lease has found it held. The
+// oracle limits how late it may expire.
+func (r *run) isLeaseProlonged() bool {
+	foundHeld := func(call oracle.Call) bool {
+		isFinal := netsim.Time(call.Invoked) >= r.Cluster.Settled
+		return isFinal && call.Status == oracle.Failed && len(call.Changes) == 1 && call.Changes[0].Key == workload.LeaseKey
+	}
+	return len(r.log.ClockErrors) > 0 && slices.ContainsFunc(r.log.Calls, foundHeld)
 }
 
 // checkIsolatedNodes returns a violation if a node that is cut off from the core has left a write in doubt, or has

@@ -222,8 +222,8 @@ func (s Scenario) validate(c *lab.Case) error {
 
 // withFinalReads returns the operations of a case, followed by reads of the settled cluster: one in each client's
 // session, one in a fresh session at each node, one of each key by a command, a strong one if the clients have
-// settings, and a snapshot. Last, a client waits for the lease, which has expired by then, so earlier waiters must not
-// block it.
+// settings, and a snapshot. Last, a client waits for the lease, which has expired by then unless a clock was wrong, so
+// earlier waiters must not block it.
 func (s Scenario) withFinalReads(plan []lab.Operation, settled netsim.Time) []lab.Operation {
 	for i := range workload.Clients + s.Nodes {
 		plan = append(plan, lab.Operation{

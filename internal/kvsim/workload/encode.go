@@ -25,7 +25,7 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 	}[planned.Concern]
 	switch {
 	case planned.Kind == Wait:
-		change := wire.Change{Key: "l0", Action: wire.Wait, Ticket: planned.ticket}
+		change := wire.Change{Key: LeaseKey, Action: wire.Wait, Ticket: planned.ticket}
 		if planned.leaves {
 			change.Action = wire.Leave
 		}

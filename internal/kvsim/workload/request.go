@@ -32,8 +32,11 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
+// LeaseKey is the key of the only lease.
+const LeaseKey = "l0"
+
 // Keys returns all keys, sorted. The first letter says whether a key holds a lease, a number or a set.
-func Keys() []string { return []string{"l0", "n0", "n1", "n2", "s0", "s1"} }
+func Keys() []string { return []string{LeaseKey, "n0", "n1", "n2", "s0", "s1"} }
 
 // Kind is the kind of a request, as written in a capsule.
 type Kind string
