@@ -51,8 +51,8 @@ func (fd *failureDetector) markHeardFrom(from int, message *wire.Message) {
 }
 
 // markUp restarts the failure timeout of a member, unless it cannot hear this node. After the member's shutdown its
-// message may be a delayed one, so no requests are forwarded to the member until a higher boot number shows that it has
-// restarted. Without boot numbers, a wire.Notice or a wire.Welcome shows that.
+// message may be a delayed one, so no requests are forwarded to the member until a wire.Notice shows that it has
+// restarted. Without boot numbers, a wire.Welcome shows that too.
 func (fd *failureDetector) markUp(from int) {
 	if fd.monitor != nil && fd.monitor.IsDeaf(from) {
 		return

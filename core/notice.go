@@ -82,6 +82,12 @@ func (nx *noticeExchange) looksOutdated(p *peerState, n *wire.Notice) bool {
 	}
 }
 
+// mayPrecedeShutdown reports whether n would end the shutdown of a peer, but may have been sent before it. A higher boot
+// number does not rule that out, because the clock of an earlier process may have been ahead.
+func (nx *noticeExchange) mayPrecedeShutdown(p *peerState, n *wire.Notice) bool {
+	return p.boot != 0 && p.stopping && !n.Stopping && !nx.isEchoedTimeAtOrAfter(n.Sent, p.stopsAt)
+}
+
 // receiveNotice handles the message in which a member reports its clock or announces its shutdown. The member's clock
 // is recorded only if the message arrived promptly enough.
 func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Times) {
@@ -89,6 +95,13 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Tim
 	nx.counters.skipPast(n.SeenForward)
 	nx.correctBootNumber(n.SeenBoot) // first, because both nodes may need a correction
 	if !nx.checkBootNumber(from, n.Serial) {
+		return
+	}
+	if nx.mayPrecedeShutdown(p, n) {
+		// The request echoes no time, since that would tell a new process that this node considers it up.
+		if p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval) {
+			nx.sendNotice(from, 0, true)
+		}
 		return
 	}
 	if nx.looksOutdated(p, n) {

@@ -23,7 +23,6 @@ func (p *peerNotices) beginBoot(boot uint64) {
 	p.boot = boot
 	p.noticeCounter = 0
 	p.latest = 0
-	p.stopping = false
 	p.ackedStop = false
 }
 

@@ -20,7 +20,7 @@ type peerState struct {
 	peerTransfers
 }
 
-// beginBoot records that the peer has started a new process, which is not shutting down and has a new monotonic clock.
+// beginBoot records that the peer has started a new process, which has a new monotonic clock.
 func (p *peerState) beginBoot(boot uint64) {
 	p.peerHeartbeats.beginBoot()
 	p.peerNotices.beginBoot(boot)

@@ -207,7 +207,9 @@ func (m *Monitor) SetStopping(member int, stopping bool) {
 func (m *Monitor) Restarted(now time.Duration, member int) {
 	p := &m.peers[member]
 	p.in.gaps, p.in.gapUntil, p.in.lossyUntil, p.in.beatAt = 0, 0, 0, max(p.in.beatAt, now)
-	p.stopping, p.changedAt, m.stale, m.reviewAt[member] = false, now, true, 0
+	p.changedAt = now
+	m.stale = true
+	m.reviewAt[member] = 0
 }
 
 // Resume restarts all measurements, because this node was paused.

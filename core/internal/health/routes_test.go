@@ -153,6 +153,7 @@ func TestStoppingMemberDoesNotRelay(t *testing.T) {
 		t.Errorf("the path is %v while %d is stopping", n.path(0, 3), first)
 	}
 	n.monitors[0].Restarted(n.now, first)
+	n.monitors[0].SetStopping(first, false)
 	if n.run(1); n.path(0, 3)[1] != first {
 		t.Errorf("the path is %v after %d has restarted", n.path(0, 3), first)
 	}
