@@ -294,7 +294,7 @@ func (m *Machine) updateReadOnlyState(full bool) {
 	if m.readOnly {
 		m.probe(ProbeFull)
 		m.transfers.abortAll() // their data could not be persisted
-	} else {
+	} else if !m.isQuarantined() {
 		m.advanceReached(m.seenReached)
 	}
 }

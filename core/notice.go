@@ -88,6 +88,18 @@ func (nx *noticeExchange) mayPrecedeShutdown(p *peerState, n *wire.Notice) bool 
 	return p.boot != 0 && p.stopping && !n.Stopping && !nx.isEchoedTimeAtOrAfter(n.Sent, p.stopsAt)
 }
 
+// requestProofOfRestart responds to n, which may precede the shutdown of its sender. An echo of n's stamp would tell a
+// new process that this node considers it up, so the request has one only if the sender needs the same proof.
+func (nx *noticeExchange) requestProofOfRestart(from int, n *wire.Notice) {
+	var echo wire.Stamp
+	if n.Parted {
+		echo = n.Stamp
+	}
+	if nx.peers[from].allowTimeRequest(nx.mono, nx.config.HeartbeatInterval) {
+		nx.sendNotice(from, echo, true)
+	}
+}
+
 // receiveNotice handles the message in which a member reports its clock or announces its shutdown. The member's clock
 // is recorded only if the message arrived promptly enough.
 func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Times) {
@@ -98,10 +110,7 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Tim
 		return
 	}
 	if nx.mayPrecedeShutdown(p, n) {
-		// The request echoes no time, since that would tell a new process that this node considers it up.
-		if p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval) {
-			nx.sendNotice(from, 0, true)
-		}
+		nx.requestProofOfRestart(from, n)
 		return
 	}
 	if nx.looksOutdated(p, n) {
@@ -112,9 +121,9 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Tim
 		}
 		return
 	}
-	wasStopping := p.stopping
+	wasStopping := p.isCurrentBootStopping()
 	overtaken := !p.applyNotice(n, nx.mono, nx.wasSentAfterShutdownBegan(n.Sent))
-	if p.stopping != wasStopping && nx.monitor != nil {
+	if nx.monitor != nil {
 		nx.monitor.SetStopping(from, p.stopping)
 	}
 	if p.stopping && !wasStopping {

@@ -13,10 +13,10 @@ type peerNotices struct {
 	latest        wire.Stamp    // stamp of the last notice; zero if this boot has sent none
 	latestWall    uint64        // wall clock in the last notice
 	stopping      bool          // it is shutting down, and accepts no new requests
-	stopsAt       time.Duration // when a notice last changed stopping
+	stopsAt       time.Duration // when a notice last began or ended a shutdown
 	unverified    bool          // heard from again after a shutdown, but has sent no notice since
 	ackedStop     bool          // it knows that this node is shutting down, and awaits no reply
-	knowsUs       bool          // it has received a notice from this process
+	knowsUs       bool          // it has accepted a notice from this process
 }
 
 func (p *peerNotices) beginBoot(boot uint64) {
@@ -25,6 +25,9 @@ func (p *peerNotices) beginBoot(boot uint64) {
 	p.latest = 0
 	p.ackedStop = false
 }
+
+// isCurrentBootStopping reports whether stopping comes from the peer's latest known boot, rather than an earlier one.
+func (p *peerNotices) isCurrentBootStopping() bool { return p.stopping && p.latest != 0 }
 
 // applyNotice records whether the peer is shutting down. It returns false if a newer notice has already arrived.
 // Notices without a serial are ordered by their stamps, if those are close enough to be from one process.
@@ -35,7 +38,7 @@ func (p *peerNotices) applyNotice(n *wire.Notice, now time.Duration, followsOwnS
 		return false
 	}
 	stopping := n.Stopping || older == 0 && p.stopping
-	if stopping != p.stopping {
+	if stopping != p.stopping || stopping && !p.isCurrentBootStopping() {
 		p.stopping = stopping
 		p.stopsAt = now
 	}

@@ -78,7 +78,7 @@ func (r *run) checkLiveness() *oracle.Violation {
 				"%s did not succeed at %s, although that node and a majority of each shard had been undisturbed for %v",
 				call.Name, r.Names[first.Node], recoveryTime)}
 		case !isFinal, r.HasHitLowLimit(first.At):
-		case request.Kind == workload.Wait && r.isLeaseProlonged():
+		case request.Kind == workload.Wait && r.isLeaseProlonged(call.Invoked):
 		case r.log.Attempts[last].Request.Quorum && r.HasOldNode(): // the previous release has no strong reads
 		default:
 			return &oracle.Violation{Rule: liveness.Name, Call: last, Explanation: fmt.Sprintf(
@@ -89,14 +89,27 @@ func (r *run) checkLiveness() *oracle.Violation {
 	return nil
 }
 
-// isLeaseProlonged reports whether a clock has been wrong, and the final command on the lease has found it held. The
-// oracle limits how late it may expire.
-func (r *run) isLeaseProlonged() bool {
-	foundHeld := func(call oracle.Call) bool {
-		isFinal := netsim.Time(call.Invoked) >= r.Cluster.Settled
-		return isFinal && call.Status == oracle.Failed && len(call.Changes) == 1 && call.Changes[0].Key == workload.LeaseKey
+// isLeaseProlonged reports whether the final command on the lease has found it held, and wrong clocks can keep it so
+// until the given time.
+func (r *run) isLeaseProlonged(until oracle.Time) bool {
+	var clockError oracle.Time
+	for _, e := range r.log.ClockErrors {
+		clockError += e.Amount
 	}
-	return len(r.log.ClockErrors) > 0 && slices.ContainsFunc(r.log.Calls, foundHeld)
+	foundHeld := false
+	mayLast := false
+	for call := range harness.PointersTo(r.log.Calls) {
+		for _, change := range call.Changes {
+			switch {
+			case change.Key != workload.LeaseKey:
+			case netsim.Time(call.Invoked) >= r.Cluster.Settled:
+				foundHeld = call.Status == oracle.Failed
+			case change.TTL > 0 && call.Status != oracle.Rejected && call.Status != oracle.Failed:
+				mayLast = mayLast || call.Returned+change.TTL+clockError >= until
+			}
+		}
+	}
+	return foundHeld && mayLast
 }
 
 // checkIsolatedNodes returns a violation if a node that is cut off from the core has left a write in doubt, or has
