@@ -106,7 +106,7 @@ func (a *historyChecker) groupCallsIntoEvents() {
 			identity = c.ID + "\n" + canonicalChanges(c.Changes)
 		}
 		e := commands[identity]
-		if e == nil || a.failsAfterLoss(e, c) {
+		if e == nil || a.writesNothingAfterLoss(e, c) {
 			e = &event{index: len(a.events), result: i, name: c.Name, command: c.IsCommand(), barrier: c.Barrier || c.Strong, status: Rejected, invoked: c.Invoked}
 			a.events = append(a.events, e)
 		}

@@ -25,10 +25,12 @@ func (a *historyChecker) earliestLoss(e *event, result *Call) Time {
 	return min(own, earlier)
 }
 
-// failsAfterLoss reports whether the condition of a retry of e has failed, after an attempt that may have succeeded and
-// been lost. The two outcomes need separate events.
-func (a *historyChecker) failsAfterLoss(e *event, retry *Call) bool {
-	return e.status == Unknown && retry.Status == Failed && !retry.Replayed && a.earliestLoss(e, retry) < retry.Returned
+// writesNothingAfterLoss reports whether a retry of e has failed its condition or found nothing to delete, after an
+// attempt that may have succeeded and been lost. The two outcomes need separate events.
+func (a *historyChecker) writesNothingAfterLoss(e *event, retry *Call) bool {
+	deletesAbsentKey := retry.Status == OK && len(retry.Changes) == 1 && retry.Changes[0].Action == Delete && !retry.Results[0].Existed
+	writesNothing := retry.Status == Failed || deletesAbsentKey
+	return e.status == Unknown && writesNothing && !retry.Replayed && a.earliestLoss(e, retry) < retry.Returned
 }
 
 // forgetLostAttempts discards the observations of the commands that may be lost by now, and are retried.
