@@ -113,7 +113,8 @@ func hasCrashed(s *harness.Server) bool {
 // needsUnreadableValue reports whether a failed operation reads or may depend on a value that no replica could read.
 func (r *run) needsUnreadableValue(o *harness.Observation) bool {
 	f := &r.opStates[o.Number]
-	mayHaveWaited := o.Status() == wire.StatusUnsatisfied || f.Outcome == harness.TimedOut
+	isUnconfirmedCommand := r.plan[o.Number].If != unconditional && f.Outcome == harness.Unknown
+	mayHaveWaited := o.Status() == wire.StatusUnsatisfied || f.Outcome == harness.TimedOut || isUnconfirmedCommand
 	if mayHaveWaited && r.WasStrandedSince(f.Invoked) {
 		return true
 	}
