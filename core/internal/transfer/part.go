@@ -73,6 +73,7 @@ func (r *Receiver) count(now time.Duration, t *transfer, f *flight, s *wire.Stat
 	} else { // it is unknown which attempt has got the response
 		f.link.Remove(f.charge)
 	}
+	f.link.lastWait = now - f.sentAt
 	f.attempts, f.charge = 0, 0
 	if t.ForReshard && !t.density.isKnown() {
 		r.toCopy = r.copied + s.Keys

@@ -124,7 +124,8 @@ func (r *Receiver) request(t *transfer, f *flight, in Input, parts int) Pull {
 func (r *Receiver) attempt(t *transfer, f *flight, in Input) Pull {
 	f.attempts, f.due = f.attempts+1, in.Now+r.config.RetryInterval
 	if f.charge <= 2*r.config.ChunkBytes && in.Links.IsLossy(f.link.source) { // a duplicate of a small part costs little
-		f.due = min(f.due, in.Now+max(r.config.RetryInterval/4, 2*f.link.smoothed))
+		wait := max(r.config.RetryInterval/4, 2*f.link.smoothed, f.link.lastWait+f.link.lastWait/4)
+		f.due = min(f.due, in.Now+wait)
 	}
 	body := &wire.Pull{Transfer: f.id, Full: t.Kind == Full && !f.extended, Slots: f.slots, Boot: f.boot, Cursor: f.cursor}
 	if f.size > r.config.ChunkBytes {

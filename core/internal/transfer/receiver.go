@@ -34,6 +34,10 @@ type link struct {
 	source int
 	usedAt time.Duration
 	served uint64 // bytes of the parts that this node has sent to the source
+
+	// lastWait is the time from the first pull for the latest part to its arrival. It bounds the round trip even if the
+	// pull was repeated, in which case the window measures nothing.
+	lastWait time.Duration
 }
 
 // transfer is a sweep over the slots of a Request.
@@ -188,6 +192,7 @@ func (r *Receiver) linkTo(source int, now time.Duration) *link {
 	l := r.links[at]
 	if !r.isInUse(l, now) {
 		l.Window = NewWindow(2*r.config.ChunkBytes, r.config.largestWindow(), r.config.Queue)
+		l.lastWait = 0
 	}
 	l.usedAt = now
 	return l

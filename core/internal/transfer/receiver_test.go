@@ -372,3 +372,31 @@ func TestFurtherPartWithoutFirstIsMalformed(t *testing.T) {
 		t.Error("the correct response to the same pull was not installed")
 	}
 }
+
+// If every pull were repeated before its response, no round trip would be measured, and the window would never grow.
+func TestPullsOnLossyLinkAdaptToALongerRoundTrip(t *testing.T) {
+	const roundTrip = 400 * time.Millisecond // more than a quarter of the retry interval
+	for name, earlier := range map[string]int{"unmeasured": 0, "measured at 80 ms": 1} {
+		p := newPair(transfer.Config{ChunkBytes: 1 << 10, PartBytes: 1 << 10, WindowBytes: 8 << 10, Pulls: 8})
+		for i := range earlier {
+			p.write(keyIn(1, i), 10)
+			p.roundTrip()
+		}
+		p.isLossy = true
+		var pulls []int
+		for i := range 4 {
+			p.write(keyIn(0, i), 10)
+			for end := p.now + roundTrip; p.now < end; p.now += roundTrip / 8 {
+				p.advance()
+			}
+			pulls = append(pulls, len(p.pulls))
+			p.respond(p.pulls[0])
+			part := p.parts[0]
+			p.pulls, p.parts = nil, nil
+			p.deliver(part)
+		}
+		if want := []int{2, 1, 1, 1}; !slices.Equal(pulls, want) {
+			t.Errorf("%s: the repairs took %v pulls, want %v", name, pulls, want)
+		}
+	}
+}
