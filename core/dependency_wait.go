@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -74,6 +75,23 @@ func (rt *callRouter) parkForDependency(c *call, missing causal.Dot) {
 	}
 	if missing != (causal.Dot{}) {
 		rt.forwarding.proxyReadToOtherReplica(c)
+	}
+}
+
+// reportMissingWrites sends author, whose heartbeat has just arrived, the last of its writes that requests are waiting
+// for, unless a sibling is known to have it. If the author's disk has lost the only copy, a token may be the only proof,
+// and no repair would end the wait.
+func (rt *callRouter) reportMissingWrites(author int) {
+	for _, list := range rt.waiting.missing {
+		calls := list.calls.Items()
+		if len(calls) == 0 || !rt.memberOwnsReplicaID(author, list.replica) {
+			continue
+		}
+		last := slices.MaxFunc(calls, func(a, b *call) int { return cmp.Compare(a.missing.Seq, b.missing.Seq) })
+		hasWrite := func(s siblingReplica) bool { return rt.peers[s.member].hasDurableWrite(last.slot, last.missing) }
+		if rt.configuration.Enables(release.MissingWrites) && !slices.ContainsFunc(rt.sources, hasWrite) {
+			rt.sendToMember(author, 0, &wire.MissingWrite{Dot: last.missing})
+		}
 	}
 }
 

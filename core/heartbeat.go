@@ -101,6 +101,7 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	m.confirmer.requestScan()
 	m.confirmer.setPeerDiskFull(from, heartbeat.Full)
 	m.raft.UnmarkDead(consensus.ID(m.incarnationOf(from)))
+	m.router.reportMissingWrites(from)
 	if m.losses.detectDataLoss(heartbeat.Have) || m.hasAllWritesOf(p.lastHave) {
 		return
 	}

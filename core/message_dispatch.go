@@ -90,6 +90,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 		m.replication.receiveBatch(from, body)
 	case *wire.Deferral:
 		m.writer.receiveDeferral(from, body)
+	case *wire.MissingWrite:
+		m.losses.detectLostDependency(body.Dot)
 	case *wire.Pull:
 		m.transfers.respondToPull(from, message.Epoch, body)
 	case *wire.State:
@@ -137,6 +139,8 @@ func (m *Machine) dispatchMessage(from int, message *wire.Message) {
 func (m *Machine) needsWritableDisk(body wire.Body) bool {
 	switch body.(type) {
 	case *wire.Heartbeat, *wire.HealthChange, *wire.Ping, *wire.Pull, *wire.Forward, *wire.Reply, *wire.Notice, *wire.Release, *wire.Absences:
+		return false
+	case *wire.MissingWrite: // like a forwarded read, it may prove a loss
 		return false
 	case *wire.Checksums: // the response changes nothing
 		return false

@@ -83,6 +83,8 @@ func (s *script) describe(m *wire.Message) string {
 		return s.describeLogAck(b)
 	case *wire.Batch:
 		return fmt.Sprintf("batch %d.(%d,%d]: %s", b.Replica, b.From, b.To, describeVersions(b.Writes))
+	case *wire.MissingWrite:
+		return fmt.Sprintf("missing write %v", b.Dot)
 	case *wire.Deferral:
 		return fmt.Sprintf("deferral of %d slots", b.Slots.Len())
 	case *wire.Pull:

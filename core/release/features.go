@@ -56,6 +56,7 @@ const (
 	DirectoryListings = Feature(V070) // listings with a delimiter
 	PartialListings   = Feature(V070) // listings from owners that may have dropped writes
 	QuorumPageRanges  = Feature(V070) // a leader learns the range of a strong page, not only its prefix
+	MissingWrites     = Feature(V070) // a node reports a write that a request is waiting for to its author
 )
 
 // Enables reports whether a cluster whose minimum release is n may use f.

@@ -108,9 +108,11 @@ const (
 
 	kindTimed kind = 39 // since 0.7.0: the header and any Route are followed by Times, and then by the type of the body
 
-	kindStandIn kind = 40 // since 0.7.0
+	// Since 0.7.0.
+	kindStandIn      kind = 40
+	kindMissingWrite kind = 41
 
-	kindEnd kind = 41
+	kindEnd kind = 42
 )
 
 // newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
@@ -176,6 +178,8 @@ func newBody(k kind) Body {
 		return new(Mismatches)
 	case kindDeferral:
 		return new(Deferral)
+	case kindMissingWrite:
+		return new(MissingWrite)
 	default:
 		return newNumberedBody(k)
 	}

@@ -107,6 +107,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 			return &wire.Batch{Replica: 3, From: number(t), To: number(t), Slots: drawSet(t), Writes: drawVersions(t)}
 		},
 		func(t *rapid.T) wire.Body { return &wire.Deferral{Slots: drawSet(t)} },
+		func(t *rapid.T) wire.Body { return &wire.MissingWrite{Dot: causal.Dot{Replica: 3, Seq: number(t)}} },
 		func(t *rapid.T) wire.Body {
 			pull := &wire.Pull{Transfer: number(t), Full: rapid.Bool().Draw(t, "full"), Slots: drawSet(t), Have: drawVector(t), Cursor: number(t)}
 			pull.Bytes = rapid.IntRange(0, 1<<20).Draw(t, "bytes")
@@ -350,10 +351,10 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	if text := err.Error(); !strings.Contains(text, "version 2") || !strings.Contains(text, "version 1") {
 		t.Errorf("%q does not name both versions", text)
 	}
-	for _, kind := range []byte{0, 10, 39, 40, 41, 255} {
+	for _, kind := range []byte{0, 10, 39, 40, 41, 42, 255} {
 		data := bytes.Clone(data)
 		data[0], data[1] = wire.Version, kind
-		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 41) {
+		if _, err := wire.Decode(data); !errors.Is(err, codec.ErrMalformed) || errors.Is(err, wire.ErrUnknownKind) != (kind >= 42) {
 			t.Errorf("kind %d: %v", kind, err)
 		}
 	}

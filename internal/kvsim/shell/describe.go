@@ -69,6 +69,8 @@ func describeMessage(m *wire.Message) string {
 	case *wire.Batch:
 		return fmt.Sprintf("%sbatch of replica %d, (%d, %d], %d writes for %d slots",
 			describeFirstWrite(b.Writes), b.Replica, b.From, b.To, len(b.Writes), b.Slots.Len())
+	case *wire.MissingWrite:
+		return fmt.Sprintf("missing write %v", b.Dot)
 	case *wire.Deferral:
 		return fmt.Sprintf("deferral of %d slots", b.Slots.Len())
 	case *wire.Pull:
