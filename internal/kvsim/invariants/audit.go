@@ -135,7 +135,9 @@ func (r *run) mayOverloadNode(last *Operation) bool {
 		return last.If != unconditional && r.IsMember(node) && r.Servers[node].Machine.Shard() == owner
 	}
 	for number := r.audits; number < int32(len(r.plan)); number++ {
-		if o := &r.plan[number]; o.Op.Writes() && (o.Node == last.Node || o.If != unconditional || mayDecide(o.Node)) {
+		o := &r.plan[number]
+		target := r.NextMember(o.Node) // as in sendNext
+		if o.Op.Writes() && (target == r.NextMember(last.Node) || o.If != unconditional || mayDecide(target)) {
 			together++
 		}
 	}
