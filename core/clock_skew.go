@@ -30,6 +30,7 @@ type clockTracker struct {
 	*replicaState
 	local     int64         // offset of this node's wall clock
 	announced int64         // local, when it last moved by more than clockSlack
+	hasJumped bool          // announced has changed since the last notices
 	bounds    timeBounds    // on the time of the majority
 	movedAt   time.Duration // when a majority last confirmed them
 	inUse     int64         // offset for timestamps: local, unless that is wrong
@@ -72,6 +73,7 @@ func (c *clockTracker) updateWallTime(wall int64) {
 			c.raiseUpperBound(wall)
 		}
 		c.announced = c.local
+		c.hasJumped = true
 		c.next = c.mono
 		c.compareClocks()
 	}
@@ -298,6 +300,14 @@ func (c *clockTracker) scheduleClockReports() (due, doubtful bool) {
 		c.next += heartbeatsPerNotice * c.config.HeartbeatInterval
 	}
 	return true, doubtful
+}
+
+// takeJump reports whether the local clock has jumped since the last call. Distant members need to know at once too, or
+// their old readings would keep up a majority of wrong clocks after these have been corrected.
+func (c *clockTracker) takeJump() bool {
+	hasJumped := c.hasJumped
+	c.hasJumped = false
+	return hasJumped
 }
 
 // needsDistantClocks reports whether this node's doubt is so large that it requests the clocks of all members at once.

@@ -156,6 +156,37 @@ func TestLargeClusterRelaysBetweenDistantNodes(t *testing.T) {
 	}
 }
 
+// A node must not keep the time of distant clocks that have been corrected, since its keys would expire early.
+func TestLargeClusterLearnsOfCorrectedClocks(t *testing.T) {
+	c := newLargeCluster(t, 24)
+	c.advance(3 * time.Second)
+	names := slices.Sorted(slices.Values(c.names))
+	for _, name := range names {
+		c.crash(name)
+		c.nodes[name].skew = 800 * time.Millisecond
+	}
+	for _, name := range names {
+		c.restart(name) // so it reads all clocks
+	}
+	c.advance(5 * time.Second)
+	for _, name := range names {
+		c.nodes[name].skew = 0
+	}
+	c.advance(time.Second) // two heartbeat intervals
+	const keys = 64
+	for i := range keys {
+		c.do(names[23], core.Request{Op: wire.OpPut, Key: fmt.Sprint("k", i), Value: []byte("1"), TTL: 1})
+	}
+	c.advance(500 * time.Millisecond)
+	for i := range keys {
+		id := c.get(names[23], fmt.Sprint("k", i), "")
+		c.advance(time.Millisecond)
+		if c.replies[id].Status != wire.StatusFound {
+			t.Fatalf("k%d is %s after half of its time to live, want found", i, c.answer(id))
+		}
+	}
+}
+
 func TestLargeClusterFindsInvitedNode(t *testing.T) {
 	c := newLargeCluster(t, 18)
 	c.advance(10 * time.Second)

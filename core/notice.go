@@ -30,7 +30,8 @@ type noticeExchange struct {
 // If the local clock may be wrong, they also request the members' time.
 func (nx *noticeExchange) sendNotices() {
 	due, doubtful := nx.clocks.scheduleClockReports()
-	toAll := nx.stopping || doubtful && nx.clocks.needsDistantClocks()
+	hasJumped := nx.clocks.takeJump()
+	toAll := hasJumped || nx.stopping || doubtful && nx.clocks.needsDistantClocks()
 	for _, i := range nx.others {
 		p := &nx.peers[i]
 		// Also request a notice from a member whose current process has not sent one yet. Until it does, the send
@@ -88,7 +89,7 @@ func (nx *noticeExchange) mayPrecedeShutdown(p *peerState, n *wire.Notice) bool 
 	return p.boot != 0 && p.stopping && !n.Stopping && !nx.isEchoedTimeAtOrAfter(n.Sent, p.stopsAt)
 }
 
-// requestProofOfRestart responds to n, which may precede the shutdown of its sender. An echo of n's stamp would tell a
+// requestProofOfRestart responds to n, which may precede the shutdown of its sender. An echo of n's stamp would show a
 // new process that this node considers it up, so the request has one only if the sender needs the same proof.
 func (nx *noticeExchange) requestProofOfRestart(from int, n *wire.Notice) {
 	var echo wire.Stamp
