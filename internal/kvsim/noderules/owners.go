@@ -130,8 +130,11 @@ var _ = define(harness.OwnersRules, harness.Rule{
 			*last = seen
 			return nil
 		}
-		if most := netsim.Time(s.Settings.ReshardPatience) + 3*heartbeat; now-seen.Since > most {
-			return fmt.Errorf("the leader %s has seen no progress of a reshard for %s, but has not rolled it back", r.Names[s.Index], harness.FormatSeconds(now-seen.Since))
+		if pause := s.Input.Mono - s.Waits.Wake; pause > 0 && s.Waits.Wake != 0 {
+			last.Since += min(netsim.Time(pause), s.Times.Gap) // the leader could not act during that time
+		}
+		if most := netsim.Time(s.Settings.ReshardPatience) + 3*heartbeat; now-last.Since > most {
+			return fmt.Errorf("the leader %s has seen no progress of a reshard for %s, but has not rolled it back", r.Names[s.Index], harness.FormatSeconds(now-last.Since))
 		}
 		return nil
 	},
