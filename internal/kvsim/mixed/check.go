@@ -21,8 +21,16 @@ import (
 )
 
 // layoutAt returns the newest configuration at a time. Its Configuration is nil before the cluster has bootstrapped.
-func (r *run) layoutAt(t netsim.Time) (newest timedConfiguration) {
-	for _, l := range r.layouts {
+func (r *run) layoutAt(t netsim.Time) timedConfiguration { return newestAt(r.layouts, t) }
+
+// configurationBefore returns the newest configuration just before a loss, or nil. It may belong to an earlier cluster,
+// which the loss has helped to destroy.
+func (r *run) configurationBefore(l harness.Loss) *view.Configuration {
+	return cmp.Or(r.layoutAt(l.At-1).Configuration, newestAt(r.undone, l.At-1).Configuration)
+}
+
+func newestAt(layouts []timedConfiguration, t netsim.Time) (newest timedConfiguration) {
+	for _, l := range layouts {
 		if l.since <= t {
 			newest = l
 		}
@@ -200,7 +208,8 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 		r.Observe(&o.Server.Input.Request)
 	}
 	r.observeClocks(o.Server)
-	if len(r.layouts) > 0 && r.layouts[0].Cluster != r.Known.Cluster { // a crash has undone the bootstrap
+	if len(r.layouts) > 0 && r.layouts[0].Cluster != r.Known.Cluster { // a crash or lost disks have undone the bootstrap
+		r.undone = append(r.undone, r.layouts...)
 		r.layouts = nil
 	}
 	if c, n := r.Known.Newest, len(r.layouts); c != nil && (n == 0 || c.Index > r.layouts[n-1].Index) {

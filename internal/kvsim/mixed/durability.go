@@ -31,7 +31,7 @@ func (r *run) lostAt(i int) netsim.Time {
 			continue
 		}
 		gone = append(gone, l.Life)
-		losesLog := destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], call)
+		losesLog := destroysLogMajority(r.configurationBefore(l), r.Losses[:n+1], call)
 		losesPlain := plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
 		if !losesLog && !losesPlain {
 			continue
@@ -56,7 +56,7 @@ func (r *run) lostKeys(call *oracle.Call) (keys []string) {
 		part := &oracle.Call{Changes: []oracle.Change{change}}
 		for n, l := range r.Losses {
 			isLater := l.At >= invoked || r.Known.HasWrittenSince(l.Life, invoked)
-			if isLater && destroysLogMajority(r.layoutAt(l.At-1).Configuration, r.Losses[:n+1], part) {
+			if isLater && destroysLogMajority(r.configurationBefore(l), r.Losses[:n+1], part) {
 				keys = append(keys, change.Key)
 				break
 			}
@@ -109,7 +109,7 @@ func (r *run) repeatsDestroyedCommand(call *oracle.Call) bool {
 		first := &r.log.Calls[at]
 		lost := r.Losses[n].At
 		isBetween := first.Invoked <= lost.Duration() && lost.Duration() <= call.Returned
-		if isBetween && destroysLogMajority(r.layoutAt(lost-1).Configuration, r.Losses[:n+1], first) {
+		if isBetween && destroysLogMajority(r.configurationBefore(r.Losses[n]), r.Losses[:n+1], first) {
 			return true
 		}
 	}
@@ -122,7 +122,7 @@ func writesToSlots(call *oracle.Call, slots *shard.Set) bool {
 
 // wasOwner reports whether any of the incarnations has ever been responsible for a key that call writes.
 func (r *run) wasOwner(lives []view.IncarnationID, call *oracle.Call) bool {
-	for _, l := range r.layouts {
+	for _, l := range slices.Concat(r.undone, r.layouts) {
 		for i := range l.Assignments {
 			a := &l.Assignments[i]
 			if slices.Contains(lives, a.Life) && writesToSlots(call, &a.Slots) {
