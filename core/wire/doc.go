@@ -9,6 +9,7 @@
 //	membership.go         hello, welcome and the other messages of bootstrap and of the configuration log
 //	replication.go        heartbeats, batches and state transfers
 //	deferral.go           the slots that a node in a long transfer does not need in batches
+//	missing_write.go      a write for which a request is waiting, reported to its author
 //	forwarded_request.go  forwarded requests and their replies; operations and statuses
 //	condition.go          the condition of a write
 //	atomic_write.go       idempotent writes, transactions, counters, sets and leases; their outcome
