@@ -35,7 +35,7 @@ type run struct {
 
 	shape        workload.Shape
 	layouts      []timedConfiguration // in time order
-	undone       []timedConfiguration // those of earlier clusters, of which no disk is left
+	undone       []timedConfiguration // those of earlier clusters, which a crash or lost disks have undone
 	systemWrites []harness.Write      // in time order, committed or not
 	timeUnknown  []leaderStep         // the steps of shard leaders that lacked the time
 	finished     netsim.NodeSet       // the indexes of the clients that have no operations left

@@ -61,7 +61,11 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 		if !isBlind || ranTimers {
 			return nil
 		}
-		if s.Machine.WaitingRequestCount() > 0 && !s.Machine.IsRequestLoading(request.ID) {
+		otherRequests := s.Machine.WaitingRequestCount()
+		if s.Machine.WaitsFor(request.ID).Why != "" {
+			otherRequests--
+		}
+		if otherRequests > 0 && !s.Machine.IsRequestLoading(request.ID) {
 			return nil // the step may have resumed a read of the key
 		}
 		isReplaced := func(record core.Record) bool { return string(record.Key) == harness.VersionKey(request.Key) }
