@@ -122,7 +122,7 @@ func writesToSlots(call *oracle.Call, slots *shard.Set) bool {
 
 // wasOwner reports whether any of the incarnations has ever been responsible for a key that call writes.
 func (r *run) wasOwner(lives []view.IncarnationID, call *oracle.Call) bool {
-	for _, l := range slices.Concat(r.undone, r.layouts) {
+	for _, l := range r.layouts {
 		for i := range l.Assignments {
 			a := &l.Assignments[i]
 			if slices.Contains(lives, a.Life) && writesToSlots(call, &a.Slots) {
