@@ -79,17 +79,20 @@ func (rt *callRouter) parkForDependency(c *call, missing causal.Dot) {
 }
 
 // reportMissingWrites sends author, whose heartbeat has just arrived, the last of its writes that requests are waiting
-// for, unless a sibling is known to have it. If the author's disk has lost the only copy, a token may be the only proof,
-// and no repair would end the wait.
+// for, unless a sibling's last heartbeat covers it. If the author's disk has lost the only copy, a token may be the only
+// proof, and no repair would end the wait. Durability reports do not count, because they may be from before the loss.
 func (rt *callRouter) reportMissingWrites(author int) {
+	if !rt.configuration.Enables(release.MissingWrites) {
+		return
+	}
 	for _, list := range rt.waiting.missing {
 		calls := list.calls.Items()
 		if len(calls) == 0 || !rt.memberOwnsReplicaID(author, list.replica) {
 			continue
 		}
 		last := slices.MaxFunc(calls, func(a, b *call) int { return cmp.Compare(a.missing.Seq, b.missing.Seq) })
-		hasWrite := func(s siblingReplica) bool { return rt.peers[s.member].hasDurableWrite(last.slot, last.missing) }
-		if rt.configuration.Enables(release.MissingWrites) && !slices.ContainsFunc(rt.sources, hasWrite) {
+		hasWrite := func(s siblingReplica) bool { return rt.peers[s.member].have.At(last.slot).Covers(last.missing) }
+		if !slices.ContainsFunc(rt.sources, hasWrite) {
 			rt.sendToMember(author, 0, &wire.MissingWrite{Dot: last.missing})
 		}
 	}
