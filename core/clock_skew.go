@@ -30,6 +30,7 @@ type clockTracker struct {
 	*replicaState
 	local     int64         // offset of this node's wall clock
 	announced int64         // local, when it last moved by more than clockSlack
+	jumpedAt  time.Duration // when that happened, or zero
 	hasJumped bool          // announced has changed since the last notices
 	bounds    timeBounds    // on the time of the majority
 	movedAt   time.Duration // when a majority last confirmed them
@@ -73,6 +74,7 @@ func (c *clockTracker) updateWallTime(wall int64) {
 			c.raiseUpperBound(wall)
 		}
 		c.announced = c.local
+		c.jumpedAt = c.mono
 		c.hasJumped = true
 		c.next = c.mono
 		c.compareClocks()
@@ -308,6 +310,12 @@ func (c *clockTracker) takeJump() bool {
 	hasJumped := c.hasJumped
 	c.hasJumped = false
 	return hasJumped
+}
+
+// mayHaveMissedJump reports whether a distant member is up, but has not exchanged clocks with this node since the last
+// jump of the local one.
+func (c *clockTracker) mayHaveMissedJump(member int) bool {
+	return c.jumpedAt != 0 && c.peers[member].clockReadAt < c.jumpedAt && c.isDistant(member) && c.detector.Up(member)
 }
 
 // needsDistantClocks reports whether this node's doubt is so large that it requests the clocks of all members at once.

@@ -158,6 +158,12 @@ func TestLargeClusterRelaysBetweenDistantNodes(t *testing.T) {
 
 // A node must not keep the time of distant clocks that have been corrected, since its keys would expire early.
 func TestLargeClusterLearnsOfCorrectedClocks(t *testing.T) {
+	t.Run("connected", func(t *testing.T) { testCorrectedClocks(t, 0) })
+	t.Run("first notices lost", func(t *testing.T) { testCorrectedClocks(t, 700*time.Millisecond) })
+}
+
+// testCorrectedClocks corrects all clocks while one node is cut off for the given time.
+func testCorrectedClocks(t *testing.T, cutOff time.Duration) {
 	c := newLargeCluster(t, 24)
 	c.advance(3 * time.Second)
 	names := slices.Sorted(slices.Values(c.names))
@@ -172,6 +178,12 @@ func TestLargeClusterLearnsOfCorrectedClocks(t *testing.T) {
 	for _, name := range names {
 		c.nodes[name].skew = 0
 	}
+	for _, name := range names[:23] {
+		c.cut[name+"->"+names[23]] = true
+		c.cut[names[23]+"->"+name] = true
+	}
+	c.advance(cutOff)
+	clear(c.cut)
 	c.advance(time.Second) // two heartbeat intervals
 	const keys = 64
 	for i := range keys {

@@ -36,8 +36,11 @@ func (nx *noticeExchange) sendNotices() {
 		p := &nx.peers[i]
 		// Also request a notice from a member whose current process has not sent one yet. Until it does, the send
 		// times of the writes that are forwarded to it are wrong or missing.
-		if due && (toAll || !nx.isDistant(i)) || p.latest == 0 && p.restoreStateKnown && nx.detector.Up(i) {
-			nx.sendNotice(i, p.estimatePeerClockAt(nx.mono), doubtful || nx.stopping || !p.isCurrentClockKnown())
+		awaitsFirstNotice := p.latest == 0 && p.restoreStateKnown && nx.detector.Up(i)
+		missedJump := nx.clocks.mayHaveMissedJump(i)
+		if due && (toAll || !nx.isDistant(i)) || awaitsFirstNotice || missedJump {
+			wantReply := doubtful || missedJump || nx.stopping || !p.isCurrentClockKnown()
+			nx.sendNotice(i, p.estimatePeerClockAt(nx.mono), wantReply)
 		}
 	}
 }
