@@ -136,6 +136,9 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Tim
 	if nx.isTimestampFromThisProcess(n.Sent) {
 		p.markKnowsUs()
 	}
+	if nx.isEchoedTimeAtOrAfter(n.Sent, nx.clocks.jumpedAt) {
+		p.markJumpAnswered(nx.clocks.jumpedAt)
+	}
 	if n.Asked {
 		nx.sendNotice(from, n.Stamp, !p.isCurrentClockKnown() && p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval))
 	}

@@ -70,6 +70,7 @@ type peerClock struct {
 	wallKnown         bool          // clock is known, perhaps only from a slow notice
 	clock             timeBounds    // its wall clock
 	clockReadAt       time.Duration // the earliest time at which it may have read that clock
+	answeredJump      time.Duration // the latest jump of the local clock after which it has sent a notice, however slow
 	clockRequestedAt  time.Duration // when a command last requested that clock
 	stamp             wire.Stamp    // offset of its stamps from the local monotonic clock
 	timeRequests      int           // responses that requested its time, in the interval ending at timeRequestsUntil
@@ -81,6 +82,8 @@ type peerClock struct {
 func (p *peerClock) beginBoot() { p.clockNoticeStamp = 0 }
 
 func (p *peerClock) forgetWallClock() { p.wallKnown = false }
+
+func (p *peerClock) markJumpAnswered(jumpedAt time.Duration) { p.answeredJump = jumpedAt }
 
 func (p *peerClock) markClockRequested(now time.Duration) { p.clockRequestedAt = now }
 
