@@ -79,8 +79,8 @@ func (rt *callRouter) parkForDependency(c *call, missing causal.Dot) {
 }
 
 // reportMissingWrites sends author, whose heartbeat has just arrived, the last of its writes that requests are waiting
-// for, unless a sibling's last heartbeat covers it. If the author's disk has lost the only copy, a token may be the only
-// proof, and no repair would end the wait. Durability reports do not count, because they may be from before the loss.
+// for, unless the last heartbeat of a sibling that is up covers it. If the author's disk has lost the write, a token may
+// be the only proof, and no repair would end the wait. Durability reports do not count: they may precede the loss.
 func (rt *callRouter) reportMissingWrites(author int) {
 	if !rt.configuration.Enables(release.MissingWrites) {
 		return
@@ -91,7 +91,9 @@ func (rt *callRouter) reportMissingWrites(author int) {
 			continue
 		}
 		last := slices.MaxFunc(calls, func(a, b *call) int { return cmp.Compare(a.missing.Seq, b.missing.Seq) })
-		hasWrite := func(s siblingReplica) bool { return rt.peers[s.member].have.At(last.slot).Covers(last.missing) }
+		hasWrite := func(s siblingReplica) bool {
+			return rt.detector.Up(s.member) && rt.peers[s.member].have.At(last.slot).Covers(last.missing)
+		}
 		if !slices.ContainsFunc(rt.sources, hasWrite) {
 			rt.sendToMember(author, 0, &wire.MissingWrite{Dot: last.missing})
 		}
