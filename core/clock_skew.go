@@ -312,9 +312,9 @@ func (c *clockTracker) takeJump() bool {
 	return hasJumped
 }
 
-// mayHaveMissedJump reports whether a distant member is up, but has sent no notice since the local clock last jumped.
+// mayHaveMissedJump reports whether a member is up, but has sent no notice since the local clock last jumped.
 func (c *clockTracker) mayHaveMissedJump(member int) bool {
-	return c.peers[member].answeredJump < c.jumpedAt && c.isDistant(member) && c.detector.Up(member)
+	return c.peers[member].answeredJump < c.jumpedAt && c.detector.Up(member)
 }
 
 // needsDistantClocks reports whether this node's doubt is so large that it requests the clocks of all members at once.

@@ -420,3 +420,27 @@ func TestSmallClockErrorsKeepLargeClusterQuiet(t *testing.T) {
 		t.Errorf("the messages per node rise from %.1f to %.1f", before, after)
 	}
 }
+
+// A node whose own clock is still ahead has no doubt, so it does not request the clocks that it has missed.
+func TestCorrectedClocksReachNodeThatWasCutOff(t *testing.T) {
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	for _, name := range c.names {
+		c.nodes[name].skew = 800 * time.Millisecond
+	}
+	c.advance(2 * time.Second)
+	c.nodes["n1"].skew = 0
+	c.nodes["n2"].skew = 0
+	c.cut["*->n3"] = true
+	c.advance(1200 * time.Millisecond)
+	clear(c.cut)
+	c.advance(time.Second) // two heartbeat intervals
+
+	c.do("n1", core.Request{Op: wire.OpPut, Key: "k", Value: []byte("1"), TTL: 1})
+	c.advance(500 * time.Millisecond)
+	id := c.get("n3", "k", "")
+	c.advance(time.Millisecond)
+	if c.replies[id].Status != wire.StatusFound {
+		t.Errorf("k is %s after half of its time to live, want found", c.answer(id))
+	}
+}
