@@ -11,7 +11,7 @@ import (
 // peerReports tracks the writes that a peer has reported as durable.
 type peerReports struct {
 	reportCounter     uint64                 // of the newest report from its current boot
-	report            *wire.DurabilityReport // its last report in this epoch, or nil
+	report            *wire.DurabilityReport // its last report in this epoch and boot, or nil
 	fresh             bool                   // report was made after this node's last restart or pause
 	ready             bool                   // it no longer imports writes with old timestamps
 	reached           int64                  // the reached time on its disk; see expiry_time.go
@@ -19,7 +19,11 @@ type peerReports struct {
 	reportPending     bool                   // that request is unanswered
 }
 
-func (p *peerReports) beginBoot() { p.reportCounter = 0 }
+// beginBoot discards the report of the earlier process, whose disk may have lost writes since.
+func (p *peerReports) beginBoot() {
+	p.reportCounter = 0
+	p.report = nil
+}
 
 func (p *peerReports) beginEpoch() { p.report = nil }
 

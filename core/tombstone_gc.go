@@ -173,7 +173,11 @@ func (c *tombstoneCollector) allMembersHaveWrites(vector causal.Vector) bool {
 func (c *tombstoneCollector) memberHasWrites(member int, vector causal.Vector) bool {
 	have := c.store.Applied() // the watermark is persisted after these writes
 	if member != c.self {
-		have = c.peers[member].report.Have
+		report := c.peers[member].report
+		if report == nil {
+			return false
+		}
+		have = report.Have
 	}
 	for i := range have {
 		slot, _ := have[i].Slots.First() // no slots are moving, so all slots with this vector belong to one shard
@@ -295,7 +299,7 @@ func (c *tombstoneCollector) findDelayingMember() (address, reason string) {
 		}
 	}
 	for _, i := range c.others {
-		if c.peers[i].report == nil || !c.memberHasWrites(i, c.next.Vector) {
+		if !c.memberHasWrites(i, c.next.Vector) {
 			return members[i].Address, "lacks writes"
 		}
 	}
