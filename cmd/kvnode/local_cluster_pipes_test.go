@@ -22,7 +22,14 @@ import (
 
 func TestLargeLocalCluster(t *testing.T) {
 	tier.Long(t)
-	config := httpnode.Config{Machine: core.Config{ShardCount: 16, Volatile: true}, Logger: slog.New(slog.DiscardHandler)}
+	// The nodes share the processors with other tests. With the default timeouts they would take the resulting delays
+	// for failures, and the pings and elections would add to the load.
+	machine := core.Config{
+		ShardCount: 16, Volatile: true,
+		HeartbeatInterval: 2 * time.Second, RetryInterval: 4 * time.Second,
+		SuspectAfter: 20 * time.Second, ForwardTimeout: 20 * time.Second,
+	}
+	config := httpnode.Config{Machine: machine, Logger: slog.New(slog.DiscardHandler)}
 	addresses := ports.For(t, 48)
 	c, err := newLocalCluster(config, addresses)
 	if err != nil {
