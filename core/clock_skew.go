@@ -30,8 +30,6 @@ type clockTracker struct {
 	*replicaState
 	local     int64         // offset of this node's wall clock
 	announced int64         // local, when it last moved by more than clockSlack
-	jumpedAt  time.Duration // when that happened, or zero
-	hasJumped bool          // announced has changed since the last notices
 	bounds    timeBounds    // on the time of the majority
 	movedAt   time.Duration // when a majority last confirmed them
 	inUse     int64         // offset for timestamps: local, unless that is wrong
@@ -74,8 +72,9 @@ func (c *clockTracker) updateWallTime(wall int64) {
 			c.raiseUpperBound(wall)
 		}
 		c.announced = c.local
-		c.jumpedAt = c.mono
-		c.hasJumped = true
+		for _, i := range c.others {
+			c.peers[i].beginJumpNotices()
+		}
 		c.next = c.mono
 		c.compareClocks()
 	}
@@ -302,19 +301,6 @@ func (c *clockTracker) scheduleClockReports() (due, doubtful bool) {
 		c.next += heartbeatsPerNotice * c.config.HeartbeatInterval
 	}
 	return true, doubtful
-}
-
-// takeJump reports whether the local clock has jumped since the last call. Distant members need to know at once too, or
-// their old readings would keep up a majority of wrong clocks after these have been corrected.
-func (c *clockTracker) takeJump() bool {
-	hasJumped := c.hasJumped
-	c.hasJumped = false
-	return hasJumped
-}
-
-// mayHaveMissedJump reports whether a member is up, but has sent no notice since the local clock last jumped.
-func (c *clockTracker) mayHaveMissedJump(member int) bool {
-	return c.peers[member].answeredJump < c.jumpedAt && c.detector.Up(member)
 }
 
 // needsDistantClocks reports whether this node's doubt is so large that it requests the clocks of all members at once.

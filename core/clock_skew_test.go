@@ -421,26 +421,30 @@ func TestSmallClockErrorsKeepLargeClusterQuiet(t *testing.T) {
 	}
 }
 
-// A node whose own clock is still ahead has no doubt, so it does not request the clocks that it has missed.
+// A node whose own clock is still ahead has no doubt, so it does not request the clocks that it has missed. In some of
+// these runs it sends its regular notice while it is cut off, which must not count as a response.
 func TestCorrectedClocksReachNodeThatWasCutOff(t *testing.T) {
-	c := newCluster(t, 3, 1, nil)
-	c.advance(3 * time.Second)
-	for _, name := range c.names {
-		c.nodes[name].skew = 800 * time.Millisecond
-	}
-	c.advance(2 * time.Second)
-	c.nodes["n1"].skew = 0
-	c.nodes["n2"].skew = 0
-	c.cut["*->n3"] = true
-	c.advance(1200 * time.Millisecond)
-	clear(c.cut)
-	c.advance(time.Second) // two heartbeat intervals
+	for wait := 2 * time.Second; wait < 10*time.Second; wait += time.Second {
+		c := newCluster(t, 3, 1, nil)
+		c.advance(3250 * time.Millisecond)
+		c.restart("n3") // so that its estimate of the others' time never equals the stamp of one of their notices
+		for _, name := range c.names {
+			c.nodes[name].skew = 800 * time.Millisecond
+		}
+		c.advance(wait)
+		c.nodes["n1"].skew = 0
+		c.nodes["n2"].skew = 0
+		c.cut["*->n3"] = true
+		c.advance(1200 * time.Millisecond)
+		clear(c.cut)
+		c.advance(time.Second) // two heartbeat intervals
 
-	c.do("n1", core.Request{Op: wire.OpPut, Key: "k", Value: []byte("1"), TTL: 1})
-	c.advance(500 * time.Millisecond)
-	id := c.get("n3", "k", "")
-	c.advance(time.Millisecond)
-	if c.replies[id].Status != wire.StatusFound {
-		t.Errorf("k is %s after half of its time to live, want found", c.answer(id))
+		c.do("n1", core.Request{Op: wire.OpPut, Key: "k", Value: []byte("1"), TTL: 1})
+		c.advance(500 * time.Millisecond)
+		id := c.get("n3", "k", "")
+		c.advance(time.Millisecond)
+		if c.replies[id].Status != wire.StatusFound {
+			t.Errorf("clocks corrected after %s: k is %s after half of its time to live, want found", wait, c.answer(id))
+		}
 	}
 }

@@ -30,14 +30,16 @@ type noticeExchange struct {
 // If the local clock may be wrong, they also request the members' time.
 func (nx *noticeExchange) sendNotices() {
 	due, doubtful := nx.clocks.scheduleClockReports()
-	hasJumped := nx.clocks.takeJump()
-	toAll := hasJumped || nx.stopping || doubtful && nx.clocks.needsDistantClocks()
+	toAll := nx.stopping || doubtful && nx.clocks.needsDistantClocks()
 	for _, i := range nx.others {
 		p := &nx.peers[i]
 		// Also request a notice from a member whose current process has not sent one yet. Until it does, the send
 		// times of the writes that are forwarded to it are wrong or missing.
 		awaitsFirstNotice := p.latest == 0 && p.restoreStateKnown && nx.detector.Up(i)
-		missedJump := nx.clocks.mayHaveMissedJump(i)
+		missedJump := p.needsJumpNotice(nx.detector.Up(i))
+		if missedJump {
+			p.markJumpNoticeSent(nx.currentClockStamp())
+		}
 		if due && (toAll || !nx.isDistant(i)) || awaitsFirstNotice || missedJump {
 			wantReply := doubtful || missedJump || nx.stopping || !p.isCurrentClockKnown()
 			nx.sendNotice(i, p.estimatePeerClockAt(nx.mono), wantReply)
@@ -136,9 +138,7 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Tim
 	if nx.isTimestampFromThisProcess(n.Sent) {
 		p.markKnowsUs()
 	}
-	if nx.isEchoedTimeAtOrAfter(n.Sent, nx.clocks.jumpedAt) {
-		p.markJumpAnswered(nx.clocks.jumpedAt)
-	}
+	p.confirmJump(n.Sent)
 	if n.Asked {
 		nx.sendNotice(from, n.Stamp, !p.isCurrentClockKnown() && p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval))
 	}

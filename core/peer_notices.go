@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -64,13 +65,38 @@ func (p *peerNotices) confirmRestart() {
 	p.unverified = false
 }
 
+// peerJumpNotices tracks whether a peer knows of the last jump of the local clock. Until it does, its old reading may keep
+// up a majority of wrong clocks that have been corrected.
+type peerJumpNotices struct {
+	unawareOfJump bool
+	jumpStamps    [2]wire.Stamp // of the last notices since the jump, newest first; older ones would be too slow to count
+}
+
+func (p *peerJumpNotices) beginJumpNotices() { *p = peerJumpNotices{unawareOfJump: true} }
+
+// needsJumpNotice reports whether to send the peer a notice because of the jump. A peer that is down gets only the first.
+func (p *peerJumpNotices) needsJumpNotice(isUp bool) bool {
+	return p.unawareOfJump && (isUp || p.jumpStamps[0] == 0)
+}
+
+func (p *peerJumpNotices) markJumpNoticeSent(stamp wire.Stamp) {
+	p.jumpStamps = [2]wire.Stamp{stamp, p.jumpStamps[0]}
+}
+
+// confirmJump ends the notices if echo, the send time in a notice of the peer, shows that it responds to one of them. Its
+// other notices carry only an estimate of this node's time.
+func (p *peerJumpNotices) confirmJump(echo wire.Stamp) {
+	if echo != 0 && slices.Contains(p.jumpStamps[:], echo) {
+		p.unawareOfJump = false
+	}
+}
+
 // peerClock is the estimate of a peer's clocks from its notices, and limits the requests for them.
 type peerClock struct {
 	clockKnown        bool          // clock and stamp are known
 	wallKnown         bool          // clock is known, perhaps only from a slow notice
 	clock             timeBounds    // its wall clock
 	clockReadAt       time.Duration // the earliest time at which it may have read that clock
-	answeredJump      time.Duration // the latest jump of the local clock after which it has sent a notice, however slow
 	clockRequestedAt  time.Duration // when a command last requested that clock
 	stamp             wire.Stamp    // offset of its stamps from the local monotonic clock
 	timeRequests      int           // responses that requested its time, in the interval ending at timeRequestsUntil
@@ -82,8 +108,6 @@ type peerClock struct {
 func (p *peerClock) beginBoot() { p.clockNoticeStamp = 0 }
 
 func (p *peerClock) forgetWallClock() { p.wallKnown = false }
-
-func (p *peerClock) markJumpAnswered(jumpedAt time.Duration) { p.answeredJump = jumpedAt }
 
 func (p *peerClock) markClockRequested(now time.Duration) { p.clockRequestedAt = now }
 

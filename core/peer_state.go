@@ -15,6 +15,7 @@ type peerState struct {
 	peerContact
 	peerHeartbeats
 	peerNotices
+	peerJumpNotices
 	peerClock
 	peerReports
 	peerTransfers
