@@ -193,3 +193,25 @@ func TestSteps(t *testing.T) {
 		t.Errorf("known is %+v", got)
 	}
 }
+
+// A watcher's first scan yields to other requests, but the rounds that complete it must outrun the writers.
+func TestMissingDependenciesComeInLargeParts(t *testing.T) {
+	c := twoShards()
+	p := New(c, Query{Since: new(WatchPosition)}, "")
+	if scale := p.NextQuery(&p.Sources[0]).Limit; scale != 0 {
+		t.Errorf("the first scan requests parts of scale %d, want the default", scale)
+	}
+	for i := range p.Sources {
+		if err := p.Sources[i].AddResponse(changes(), of(causal.Dot{Replica: causal.ReplicaID(i + 1), Seq: 1}), 5); err != nil {
+			t.Fatal(err)
+		}
+	}
+	token, _ := c.Tokens.Append(nil, nil, causal.Context{Epoch: 1, Clock: 9, Vector: causal.Vector{{Replica: 1, Seq: 2}}})
+	p.MergeToken(string(token))
+	if !p.MergeResponses(false) {
+		t.Fatal("the page is complete without its dependency")
+	}
+	if scale := p.NextQuery(&p.Sources[0]).Limit; scale != 16 {
+		t.Errorf("the next round requests parts of scale %d, want 16", scale)
+	}
+}

@@ -47,6 +47,13 @@ func (f *flow) record(charge, bytes int, roundTrip time.Duration) {
 	f.scale = min(f.scale, f.mostParts())
 }
 
+// scaleOfRound returns the size of the parts that fetch missing dependencies, in units of chunkBytes. They are large,
+// because the writes that arrive during a slow round make another round necessary.
+func (p *Page) scaleOfRound() int {
+	const perShard, total = 16, 64
+	return max(1, min(perShard, total/len(p.Sources)))
+}
+
 // PartQuery is a query for one part that is in flight.
 type PartQuery struct {
 	wire.Listing
