@@ -69,7 +69,7 @@ func (p *peerNotices) confirmRestart() {
 // up a majority of wrong clocks that have been corrected.
 type peerJumpNotices struct {
 	unawareOfJump bool
-	jumpStamps    [2]wire.Stamp // of the last notices since the jump, newest first; older ones would be too slow to count
+	jumpStamps    [2]wire.Stamp // of the last notices since the jump, newest first
 }
 
 func (p *peerJumpNotices) beginJumpNotices() { *p = peerJumpNotices{unawareOfJump: true} }
@@ -84,7 +84,8 @@ func (p *peerJumpNotices) markJumpNoticeSent(stamp wire.Stamp) {
 }
 
 // confirmJump ends the notices if echo, the send time in a notice of the peer, shows that it responds to one of them. Its
-// other notices carry only an estimate of this node's time.
+// other notices carry only an estimate of this node's time. On a link that is too slow for that, the notices continue,
+// since the peer is unlikely to have accepted them.
 func (p *peerJumpNotices) confirmJump(echo wire.Stamp) {
 	if echo != 0 && slices.Contains(p.jumpStamps[:], echo) {
 		p.unawareOfJump = false

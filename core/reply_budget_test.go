@@ -98,3 +98,24 @@ func TestUnsentRepliesStopOnlyLargeParts(t *testing.T) {
 		}
 	}
 }
+
+// A part of changes has the size that the query hints at only if the budget has room for it, and is never rejected.
+func TestScaleOfChangesYieldsToBudget(t *testing.T) {
+	c := newReplyBudgetCluster(t, 4, 2)
+	other := 3 - c.nodes["n1"].machine.Shard()
+	for i := range 100 {
+		c.put("n1", fmt.Sprint("small", i), "1", "")
+	}
+	c.advance(time.Second)
+	for unsent, wantLarge := range map[int]bool{0: true, 3400: false} {
+		for _, n := range c.nodes {
+			n.unsent = unsent
+		}
+		query := wire.Listing{Epoch: c.nodes["n1"].machine.Configuration().Epoch, Prefix: "small", Since: new(wire.ChangesSince), Scale: 8}
+		id := c.do("n1", core.Request{Op: wire.OpList, Shard: other, Value: wire.AppendListing(nil, &query)})
+		c.settle()
+		if r := c.replies[id]; r.Status != wire.StatusAnswered || (len(r.Value) > 400) != wantLarge {
+			t.Errorf("with %d unsent bytes, the part has status %v and %d bytes", unsent, r.Status, len(r.Value))
+		}
+	}
+}

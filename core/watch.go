@@ -95,7 +95,13 @@ func (l *keyLister) mayMissRepairs(since *wire.ChangesSince) bool {
 // scaleOfChanges returns the size of a part of changes, as a multiple of Config.ChunkBytes.
 func (l *keyLister) scaleOfChanges(c *call, q *wire.Listing) int {
 	requested := max(1, min(q.Limit, l.config.CopyBytes/l.config.ChunkBytes))
-	return max(requested, min(requested*l.scaleForDistance(c), l.config.Limits.PartBytes/l.config.ChunkBytes))
+	most := l.config.Limits.PartBytes / l.config.ChunkBytes
+	scale := max(requested, min(requested*l.scaleForDistance(c), most))
+	// A part may exceed its size by one entry, and a rejected part would tear a page.
+	if hinted := min(q.Scale, most); hinted > scale && l.responder.hasRoomForReply(c, 2*hinted*l.config.ChunkBytes) {
+		return hinted
+	}
+	return scale
 }
 
 // contextOfDropped returns a context that covers the dropped tombstone with the given dot, and its causes. All members

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
@@ -197,8 +198,9 @@ func TestSteps(t *testing.T) {
 // A watcher's first scan yields to other requests, but the rounds that complete it must outrun the writers.
 func TestMissingDependenciesComeInLargeParts(t *testing.T) {
 	c := twoShards()
+	c.MinRelease = release.V060
 	p := New(c, Query{Since: new(WatchPosition)}, "")
-	if scale := p.NextQuery(&p.Sources[0]).Limit; scale != 0 {
+	if scale := p.NextQuery(&p.Sources[0]).Scale; scale != 0 {
 		t.Errorf("the first scan requests parts of scale %d, want the default", scale)
 	}
 	for i := range p.Sources {
@@ -211,7 +213,7 @@ func TestMissingDependenciesComeInLargeParts(t *testing.T) {
 	if !p.MergeResponses(false) {
 		t.Fatal("the page is complete without its dependency")
 	}
-	if scale := p.NextQuery(&p.Sources[0]).Limit; scale != 16 {
+	if scale := p.NextQuery(&p.Sources[0]).Scale; scale != 16 {
 		t.Errorf("the next round requests parts of scale %d, want 16", scale)
 	}
 }

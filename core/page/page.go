@@ -195,8 +195,8 @@ func (p *Page) queryAt(s *ShardSource, cursor string) wire.Listing {
 	if s.pollsChanges {
 		question.After = cursor
 		question.Since = p.changeQueryStart(s)
-		if p.rounds > 0 {
-			question.Limit = p.scaleOfRound()
+		if p.rounds > 0 && p.configuration.Enables(release.SizedParts) {
+			question.Scale = p.scaleOfRound()
 		}
 		if p.query.OwnKeys && len(s.keys) > 0 && p.configuration.Enables(release.FilteredWatches) {
 			question.Filter = wire.NewFilter("", s.keys) // the owner then states its whole vector

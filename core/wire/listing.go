@@ -32,7 +32,8 @@ type Listing struct {
 	// Records adds the idempotency records to the changes of a query with Since and without Keys. It needs release 0.6.0.
 	Records bool
 
-	// Scale is a factor for the usual size of a part of keys, or 0. It is ignored with Since, and needs release 0.6.0.
+	// Scale is a factor for the usual size of a part, or 0. It needs release 0.6.0. With Since it is only a hint, which
+	// that release ignores.
 	Scale int
 
 	// Filter, if not empty, takes the place of Prefix and Keys in a query with Since. It needs release 0.7.0.
