@@ -128,20 +128,25 @@ func (r *run) timedOutOnSlowSyncs(o *harness.Observation) bool {
 }
 
 // mayOverloadNode reports whether more than MaxWaiting audit writes may queue at a node that handles the given write.
-// All conditional writes go to the leader of the shard's log, which can be any owner.
+// All conditional writes go to the leader of the shard's log, which can be any owner. One that it has forwarded to the
+// previous leader comes back, and then takes two places.
 func (r *run) mayOverloadNode(last *Operation) bool {
 	together, owner := 0, r.Known.Newest.Layout.Owner(shard.SlotOf(last.Key))
 	mayDecide := func(node int) bool {
 		return last.If != unconditional && r.IsMember(node) && r.Servers[node].Machine.Shard() == owner
 	}
+	returning := make([]int, len(r.Servers)) // by node
 	for number := r.audits; number < int32(len(r.plan)); number++ {
 		o := &r.plan[number]
 		target := r.NextMember(o.Node) // as in sendNext
+		if o.If != unconditional && mayDecide(target) && r.Known.Newest.Layout.Owner(shard.SlotOf(o.Key)) == owner {
+			returning[target]++
+		}
 		if o.Op.Writes() && (target == r.NextMember(last.Node) || o.If != unconditional || mayDecide(target)) {
 			together++
 		}
 	}
-	return together > r.scenario.Core.MaxWaiting
+	return together+slices.Max(returning) > r.scenario.Core.MaxWaiting
 }
 
 // keyCounts holds the number of keys in each shard of the settled cluster.
