@@ -114,7 +114,8 @@ func hasCrashed(s *harness.Server) bool {
 func (r *run) needsUnreadableValue(o *harness.Observation) bool {
 	f := &r.opStates[o.Number]
 	isUnconfirmedCommand := r.plan[o.Number].If != unconditional && f.Outcome == harness.Unknown
-	mayHaveWaited := o.Status() == wire.StatusUnsatisfied || f.Outcome == harness.TimedOut || isUnconfirmedCommand
+	isUnreadableHere := o.Response != nil && o.Response.Unreadable // and a newer version may be behind a stranded write
+	mayHaveWaited := o.Status() == wire.StatusUnsatisfied || f.Outcome == harness.TimedOut || isUnconfirmedCommand || isUnreadableHere
 	if mayHaveWaited && r.WasStrandedSince(f.Invoked) {
 		return true
 	}
