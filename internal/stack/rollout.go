@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/stack/remote"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
@@ -111,6 +112,20 @@ func (r *run) hiddenOneWayLinks() (cuts []netsim.FaultReport) {
 		}
 	}
 	return cuts
+}
+
+// metDeafNode reports whether a call has sent a request to a server that no other could send to, not even through an
+// offered connection.
+func (r *run) metDeafNode(c *call) bool {
+	return slices.ContainsFunc(c.reply.Attempts, func(a remote.Attempt) bool {
+		node, sent := netsim.NodeID(slices.Index(r.cast.Names, a.Node)), sinceStart(a.Sent)
+		for other := range netsim.NodeID(r.nodes) {
+			if other != node && !r.names.isStale(other, node, sent) {
+				return false
+			}
+		}
+		return sent < r.offersBlockedUntil()
+	})
 }
 
 // describeEarlyReadiness describes a node that was ready without hearing a member although it could reach them, or returns
