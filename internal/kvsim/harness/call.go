@@ -48,13 +48,15 @@ type Call struct {
 	Process          *Server            // process of that server at that time
 	hungUp           bool               // the client closed the connection
 	Replies          int
-	Delayed          bool       // the step that received it did not respond
-	Forwarded        bool       // forwarded to an owner of the key
-	Proxied          bool       // a read that an owner passed to another replica
-	Waited           bool       // it had to wait for the writes that it depends on
-	Write            causal.Dot // the write that a PUT or DELETE has made, or zero
-	Undone           WriteOrder // its first revealed write that was dropped after a false sync, or zero
-	TombstoneDropped bool       // the key was not found, and its tombstone had been collected
+	Delayed          bool           // the step that received it did not respond
+	Forwarded        bool           // forwarded to an owner of the key
+	Proxied          bool           // a read that an owner passed to another replica
+	forwarders       netsim.NodeSet // servers that have forwarded a command
+	CameBack         bool           // it was forwarded to one of them, where it waits a second time
+	Waited           bool           // it had to wait for the writes that it depends on
+	Write            causal.Dot     // the write that a PUT or DELETE has made, or zero
+	Undone           WriteOrder     // its first revealed write that was dropped after a false sync, or zero
+	TombstoneDropped bool           // the key was not found, and its tombstone had been collected
 
 	// An admin request.
 	Member     string // address that it refers to

@@ -75,8 +75,8 @@ var (
 	NoReadableCopy = defineExemption(Exemption{
 		Name: "no-readable-copy", faults: readFaultKinds, permanent: true,
 		description: "During a rolling restart, a read may fail while no ready replica can read its value. If a replica is missing " +
-			"that write, a handover, a command, a request that waits for its dependencies, or a read of another unreadable " +
-			"value may fail too.",
+			"that write, a handover, a command, a request that waits for its dependencies, or a read that needs a later " +
+			"write to replace an unreadable value may fail too.",
 	})
 	NeedsStoppedNode = defineExemption(Exemption{
 		Name: "needs-a-stopped-node", condition: "a rolling restart", holds: always,

@@ -5,6 +5,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/netsim"
 )
 
 // ForwardID identifies a forwarded request, in the same way as the node that executes it.
@@ -45,6 +46,10 @@ func (r *Run) observeForwarding(s *Server, send *core.OutgoingMessage) {
 		if c := way.Call; c != nil {
 			c.Proxied = c.Proxied || b.Final
 			c.Forwarded = c.Forwarded || !b.Final
+			if way.Decided {
+				c.forwarders |= netsim.Nodes(s.ID())
+				c.CameBack = c.CameBack || c.forwarders.Has(r.ServerAt(send.To))
+			}
 		}
 	case *wire.Reply:
 		if f, ok := r.Forwards[ForwardID{m.To, b.Counter}]; ok && f.Reply != b {

@@ -15,6 +15,8 @@ import (
 type unreadableValues struct {
 	at         map[string]netsim.Time // by key
 	strandedAt netsim.Time            // one of them was also missing at a running replica
+
+	onlyNewerAt map[string]netsim.Time // by key: such replicas had only a newer version, which a fetch does not accept
 }
 
 // WasUnreadableSince reports whether, at some point since the given time, no ready replica could read the value of key.
@@ -28,6 +30,13 @@ func (r *Run) WasUnreadableSince(key string, since netsim.Time) bool {
 func (r *Run) WasStrandedSince(since netsim.Time) bool {
 	at := r.Rolling.unreadable.strandedAt
 	return at != 0 && at >= since && r.Exempt(NoReadableCopy, since)
+}
+
+// HadOnlyNewerCopySince reports whether, at some point since the given time, a replica could not read its version of key,
+// and the ready replicas that could read the key all had a newer one.
+func (r *Run) HadOnlyNewerCopySince(key string, since netsim.Time) bool {
+	at, ok := r.Rolling.unreadable.onlyNewerAt[key]
+	return ok && at >= since
 }
 
 // trackUnreadableValues must be called before each step.
@@ -44,9 +53,9 @@ func (s *Server) trackUnreadableValues() {
 	}
 }
 
-// observeFailedRead records v, which s cannot read, unless another replica can deliver it or a newer version.
+// observeFailedRead records v, which s cannot read, unless another replica can deliver it.
 func (r *Run) observeFailedRead(s *Server, v *store.Version) {
-	isMissing := false
+	isMissing, hasNewer := false, false
 	slot := shard.SlotOf(v.Key)
 	for _, other := range r.Servers {
 		if other == nil || other == s || !r.World.Up(other.ID()) {
@@ -58,8 +67,15 @@ func (r *Run) observeFailedRead(s *Server, v *store.Version) {
 		case theirs == nil || theirs.Compare(v) < 0:
 			isMissing = isMissing || serves || HoldsSlotAtStage(r.Known.Newest, other.Life, slot, view.Learning)
 		case serves && r.IsReady(other) && !other.failsToRead(theirs):
-			return
+			if theirs.Compare(v) == 0 {
+				return
+			}
+			hasNewer = true
 		}
+	}
+	if hasNewer {
+		SetMapEntry(&r.Rolling.unreadable.onlyNewerAt, v.Key, r.World.Now())
+		return
 	}
 	SetMapEntry(&r.Rolling.unreadable.at, v.Key, r.World.Now())
 	if isMissing {

@@ -135,18 +135,17 @@ func (r *run) mayOverloadNode(last *Operation) bool {
 	mayDecide := func(node int) bool {
 		return last.If != unconditional && r.IsMember(node) && r.Servers[node].Machine.Shard() == owner
 	}
-	returning := make([]int, len(r.Servers)) // by node
 	for number := r.audits; number < int32(len(r.plan)); number++ {
 		o := &r.plan[number]
 		target := r.NextMember(o.Node) // as in sendNext
-		if o.If != unconditional && mayDecide(target) && r.Known.Newest.Layout.Owner(shard.SlotOf(o.Key)) == owner {
-			returning[target]++
+		if r.opStates[number].CameBack {
+			together++
 		}
 		if o.Op.Writes() && (target == r.NextMember(last.Node) || o.If != unconditional || mayDecide(target)) {
 			together++
 		}
 	}
-	return together+slices.Max(returning) > r.scenario.Core.MaxWaiting
+	return together > r.scenario.Core.MaxWaiting
 }
 
 // keyCounts holds the number of keys in each shard of the settled cluster.

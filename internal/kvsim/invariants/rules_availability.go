@@ -114,8 +114,9 @@ func hasCrashed(s *harness.Server) bool {
 func (r *run) needsUnreadableValue(o *harness.Observation) bool {
 	f := &r.opStates[o.Number]
 	isUnconfirmedCommand := r.plan[o.Number].If != unconditional && f.Outcome == harness.Unknown
-	isUnreadableHere := o.Response != nil && o.Response.Unreadable // and a newer version may be behind a stranded write
-	mayHaveWaited := o.Status() == wire.StatusUnsatisfied || f.Outcome == harness.TimedOut || isUnconfirmedCommand || isUnreadableHere
+	// A stranded write may hold back the newer version that would replace the unreadable one.
+	needsNewerVersion := o.Response != nil && o.Response.Unreadable && r.HadOnlyNewerCopySince(f.Request.Key, f.Invoked)
+	mayHaveWaited := o.Status() == wire.StatusUnsatisfied || f.Outcome == harness.TimedOut || isUnconfirmedCommand || needsNewerVersion
 	if mayHaveWaited && r.WasStrandedSince(f.Invoked) {
 		return true
 	}
