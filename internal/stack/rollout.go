@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/internal/stack/remote"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
@@ -59,7 +58,9 @@ func (c *nameCaches) move(server netsim.NodeID, servers int, now netsim.Time) {
 }
 
 func (c *nameCaches) isStale(at, of netsim.NodeID, now netsim.Time) bool {
-	return slices.ContainsFunc(c.entries, func(e staleEntry) bool { return e.at == at && e.of == of && now < e.to })
+	return slices.ContainsFunc(c.entries, func(e staleEntry) bool {
+		return e.at == at && e.of == of && e.from <= now && now < e.to
+	})
 }
 
 // isLostToCache reports whether a segment is lost because of a stale entry.
@@ -114,18 +115,20 @@ func (r *run) hiddenOneWayLinks() (cuts []netsim.FaultReport) {
 	return cuts
 }
 
-// metDeafNode reports whether a call has sent a request to a server that no other could send to, not even through an
-// offered connection.
-func (r *run) metDeafNode(c *call) bool {
-	return slices.ContainsFunc(c.reply.Attempts, func(a remote.Attempt) bool {
-		node, sent := netsim.NodeID(slices.Index(r.cast.Names, a.Node)), sinceStart(a.Sent)
-		for other := range netsim.NodeID(r.nodes) {
-			if other != node && !r.names.isStale(other, node, sent) {
-				return false
-			}
+// endedAtDeafNode reports whether the last request of a call went to a server that no other could send to, not even
+// through an offered connection.
+func (r *run) endedAtDeafNode(c *call) bool {
+	if len(c.reply.Attempts) == 0 {
+		return false
+	}
+	last := c.reply.Attempts[len(c.reply.Attempts)-1]
+	node, sent := netsim.NodeID(slices.Index(r.cast.Names, last.Node)), sinceStart(last.Sent)
+	for other := range netsim.NodeID(r.nodes) {
+		if other != node && !r.names.isStale(other, node, sent) {
+			return false
 		}
-		return sent < r.offersBlockedUntil()
-	})
+	}
+	return sent < r.offersBlockedUntil()
 }
 
 // describeEarlyReadiness describes a node that was ready without hearing a member although it could reach them, or returns
