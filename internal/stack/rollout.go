@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/client"
+	"github.com/sequitur-kv/sequitur/internal/stack/remote"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
 )
@@ -115,14 +117,15 @@ func (r *run) hiddenOneWayLinks() (cuts []netsim.FaultReport) {
 	return cuts
 }
 
-// endedAtDeafNode reports whether the last request of a call went to a server that no other could send to, not even
-// through an offered connection.
-func (r *run) endedAtDeafNode(c *call) bool {
-	if len(c.reply.Attempts) == 0 {
+// wasLostAtDeafNode reports whether a call has got an unknown outcome from a server that no other could send to, not
+// even through an offered connection.
+func (r *run) wasLostAtDeafNode(c *call) bool {
+	i := slices.IndexFunc(c.reply.Attempts, func(a remote.Attempt) bool { return a.Code == string(client.Unknown) })
+	if i < 0 {
 		return false
 	}
-	last := c.reply.Attempts[len(c.reply.Attempts)-1]
-	node, sent := netsim.NodeID(slices.Index(r.cast.Names, last.Node)), sinceStart(last.Sent)
+	lost := c.reply.Attempts[i]
+	node, sent := netsim.NodeID(slices.Index(r.cast.Names, lost.Node)), sinceStart(lost.Sent)
 	for other := range netsim.NodeID(r.nodes) {
 		if other != node && !r.names.isStale(other, node, sent) {
 			return false

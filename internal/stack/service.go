@@ -143,8 +143,8 @@ func (r *run) mustSucceed(c *call) bool {
 	// The manual promises service throughout a rolling restart, if nothing else fails.
 	damage := r.damageDuring(from, c.returned)
 	if r.faultsDuring(from, c.returned).None() && r.operator.replaced == nil && r.operator.reshardedAt == 0 {
-		isLostAtDeafNode := !repeatable && c.reply.Code == client.Unknown && r.endedAtDeafNode(c)
-		return c.node < 0 && !isLostAtDeafNode
+		mayFail := !repeatable && c.reply.Code == client.Unknown && r.wasLostAtDeafNode(c)
+		return c.node < 0 && !mayFail
 	}
 	return repeatable && !r.mayNeedBrokenNode(c) && r.hadMajorities(c, damage) && r.couldDiscover(c, damage)
 }
