@@ -6,8 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
+	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
 // TestExemptionNeedsItsCause checks that a fault justifies an exemption only if it has the right kind, had an effect,
@@ -68,4 +70,56 @@ func TestCapsuleOfRemovedRule(t *testing.T) {
 	if got := capsule.DescribeMismatch(&result, true); !strings.Contains(got, "answer.is_prompt has been removed") {
 		t.Errorf("got %q", got)
 	}
+}
+
+// TestAcceptedFailureNeedsItsCause replays runs in which a rule accepts a failed request. The rule must reject the same
+// response if the cause is missing.
+func TestAcceptedFailureNeedsItsCause(t *testing.T) {
+	for _, test := range []struct {
+		capsule, rule string
+		removeCause   injector
+	}{
+		{"forwarded-command-returns", "audit.every_question_is_answered", forgetReturnedCommands},
+		{"newer-version-behind-unreadable-write", "stop.disturbs_nobody", changeUnreadableKey},
+	} {
+		t.Run(test.capsule, func(t *testing.T) {
+			capsule, err := parseCapsule(read(t, "../testdata/holds/"+test.capsule+".capsule"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			rule := ruleNamed(test.rule)
+			pending := map[string][]injector{rule.Name: {test.removeCause}}
+			planted := slices.Clone(rules)
+			planted[slices.Index(rules, rule)] = withInjectors(t, rule, pending)
+
+			runner := capsule.System.Runner().(*Runner)
+			runner.run.setRules(planted)
+			if result := runner.Replay(&capsule.Case, lab.Options{}); result.Failure != nil {
+				t.Fatal(result.Failure.Headline())
+			}
+			if len(pending) > 0 {
+				t.Error("the run no longer has the failed request")
+			}
+		})
+	}
+}
+
+// forgetReturnedCommands makes a node appear overloaded although no command has come back to its forwarder.
+func forgetReturnedCommands(r *run, o *harness.Observation) func() {
+	if o.Status() != wire.StatusOverloaded {
+		return nil
+	}
+	var undos []func()
+	for i := range r.opStates {
+		undos = append(undos, replace(&r.opStates[i].CameBack, false))
+	}
+	return undoAll(undos...)
+}
+
+// changeUnreadableKey makes a read appear to have failed on a key that no replica has trouble reading.
+func changeUnreadableKey(r *run, o *harness.Observation) func() {
+	if o.Response == nil || !o.Response.Unreadable {
+		return nil
+	}
+	return replace(&r.opStates[o.Number].Request.Key, "readable")
 }
