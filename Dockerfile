@@ -1,6 +1,6 @@
 # The node's image contains only a static binary and two empty directories.
 # This file works with both BuildKit and the legacy builder.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY . .
 # The release archives and the benchmarks are built with the same flags. There is no

@@ -1,9 +1,9 @@
 # Targets need only Go and make, unless "make help" says otherwise; test-releases also needs curl and the full git history.
 # Tools are built at pinned versions into bin/, which git ignores.
 
-GOLANGCI_VERSION := v2.15.0
+GOLANGCI_VERSION := v2.16.0
 GOLANGCI := bin/golangci-lint-$(GOLANGCI_VERSION)
-GORELEASER_VERSION := v2.17.0
+GORELEASER_VERSION := v2.20.7
 GORELEASER := bin/goreleaser-$(GORELEASER_VERSION)
 
 # Selects a part of test-with, test-shell, test-programs, test-found, test-releases or bench.

@@ -52,7 +52,7 @@ func (s *Store) DeletePrefix(ctx context.Context, prefix string) (deleted int, e
 	if prefix == "" {
 		return 0, &Error{Code: Invalid, Reason: "the prefix must not be empty, because that would delete every key"}
 	}
-	for page, err := range s.listPages(ctx, listing{Range: Range{Prefix: prefix}, verifies: true}) {
+	for page, err := range s.listPages(ctx, listing{Prefix: prefix, verifies: true}) {
 		if err != nil {
 			return deleted, err
 		}

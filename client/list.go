@@ -161,7 +161,7 @@ type Page struct {
 // Pages is like [Store.Entries], but yields whole pages. Each is causally consistent unless it is torn.
 func (s *Store) Pages(ctx context.Context, prefix string) iter.Seq2[Page, error] {
 	return func(yield func(Page, error) bool) {
-		for a, err := range s.listPages(ctx, listing{Range: Range{Prefix: prefix}, values: true}) {
+		for a, err := range s.listPages(ctx, listing{Prefix: prefix, values: true}) {
 			if err != nil {
 				yield(Page{}, err)
 				return
@@ -177,7 +177,7 @@ func (s *Store) Pages(ctx context.Context, prefix string) iter.Seq2[Page, error]
 // snapshot: it contains no value without the writes that the value depends on. If the cluster cannot produce a
 // snapshot in time, Snapshot fails with [Unavailable].
 func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
-	for a, err := range s.listPages(ctx, listing{Range: Range{Prefix: prefix}, values: true}) {
+	for a, err := range s.listPages(ctx, listing{Prefix: prefix, values: true}) {
 		if err != nil {
 			return nil, err
 		}

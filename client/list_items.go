@@ -44,10 +44,10 @@ func (a *nodeResponse) items(reverse bool) []Item {
 		items = append(items, listed.item())
 	}
 	for _, key := range a.Keys {
-		items = append(items, Item{Entry: Entry{Key: string(key)}})
+		items = append(items, Item{Key: string(key)})
 	}
 	for _, prefix := range a.Prefixes {
-		items = append(items, Item{Entry: Entry{Key: string(prefix)}, IsPrefix: true})
+		items = append(items, Item{Key: string(prefix), IsPrefix: true})
 	}
 	slices.SortFunc(items, func(x, y Item) int { return strings.Compare(x.Key, y.Key) })
 	if reverse {

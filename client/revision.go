@@ -43,7 +43,7 @@ func (s *Store) GetItem(ctx context.Context, key string) (item Item, exists bool
 	if err != nil || !a.Exists {
 		return Item{}, false, err
 	}
-	return Item{Entry: Entry{Key: key, Value: a.Value, Expires: a.Expires}, Revision: a.Revision}, true, nil
+	return Item{Key: key, Value: a.Value, Expires: a.Expires, Revision: a.Revision}, true, nil
 }
 
 // ReadItems is like [Store.Read], but also returns the revisions.

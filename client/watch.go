@@ -43,7 +43,7 @@ type pendingStep struct {
 
 func (s *pendingStep) add(e *watchEvent) {
 	if e.All {
-		*s = pendingStep{Step: Step{All: true}}
+		*s = pendingStep{All: true}
 	}
 	s.Changes = slices.Grow(s.Changes, len(e.Entries))
 	for _, listed := range e.Entries {

@@ -24,4 +24,4 @@ jobs:
           docker run --rm --init --privileged --network host \
             -v /var/run/docker.sock:/var/run/docker.sock -v /dev:/dev -v /tmp:/tmp -v "$PWD:$PWD" -w "$PWD" \
             -v /usr/bin/docker:/usr/bin/docker:ro -v /usr/libexec/docker:/usr/libexec/docker:ro \
-            golang:1.26-bookworm sh -c 'git config --system safe.directory "*" && .ci/run'
+            golang:1.27-bookworm sh -c 'git config --system safe.directory "*" && .ci/run'

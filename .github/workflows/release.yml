@@ -25,7 +25,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends qemu-user python3-setuptools python3-wheel node-typescript

@@ -146,7 +146,7 @@ func (o *openItem) appendText(line uint64, text []byte) {
 func (o *jsonObjectSplitter) flush() {
 	if o.depth > 0 {
 		o.emit(o.inputItem)
-		o.openItem = openItem{inputItem: inputItem{text: o.text[:0]}}
+		o.openItem = openItem{text: o.text[:0]}
 	}
 }
 

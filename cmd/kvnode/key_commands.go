@@ -82,7 +82,7 @@ With --prefix, get reads the keys page by page. Use kvnode export for a consiste
 }
 
 func newListCommand(env environment) *cobra.Command {
-	k := &keyClient{env: env, keyPrinter: keyPrinter{keysOnly: true}}
+	k := &keyClient{env: env, keysOnly: true}
 	var keys client.Listing
 	command := k.newKeyCommand(&cobra.Command{
 		Use:   "list [PREFIX]",

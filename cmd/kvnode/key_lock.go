@@ -35,7 +35,7 @@ type lockCommand struct {
 }
 
 func newLockCommand(env environment) *cobra.Command {
-	l := &lockCommand{keyClient: keyClient{env: env}}
+	l := &lockCommand{env: env}
 	command := l.newKeyCommand(&cobra.Command{
 		Use:   "lock KEY -- COMMAND [ARGUMENT...]",
 		Short: "Run a command while holding a lease",

@@ -200,7 +200,7 @@ func (w watchedKeys) apply(step watchedStep) (changes []watchedChange) {
 		delete(before, c.Key)
 	}
 	for _, key := range slices.Sorted(maps.Keys(before)) {
-		changes = append(changes, watchedChange{Change: client.Change{Entry: client.Entry{Key: key}, Deleted: true}})
+		changes = append(changes, watchedChange{Key: key, Deleted: true})
 	}
 	return changes
 }

@@ -115,7 +115,7 @@ func TestActionWithOtherGo(t *testing.T) {
 		code         int
 		says         string
 	}{
-		{"go1.25.3", ".", output.ExitOK, "built by go1.26.0+auto, runs with go1.26.0+auto\n<.>"},
+		{"go1.26.3", ".", output.ExitOK, "built by go1.27.0+auto, runs with go1.27.0+auto\n<.>"},
 		{"go1.20", ".", output.ExitError, "but found go1.20; add actions/setup-go before"},
 		{"go1.99rc1", `-r "POST /x {\"a\":1}" '' * $HOME $(id) \` + "\n" + `'a` + "\n" + `b' ;` + "\n", output.ExitOK,
 			"built by local, runs with local\n" + `<-r><POST /x {"a":1}><><*><$HOME><$(id)><a` + "\nb><;>"},

@@ -108,7 +108,7 @@ func newModule(t *testing.T) string {
 	}
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "go.sum"), string(sums))
-	write(t, filepath.Join(dir, "go.mod"), "module register\n\ngo 1.26\n\nrequire github.com/sequitur-kv/sequitur v0.0.0\n\nreplace github.com/sequitur-kv/sequitur => "+root+"\n")
+	write(t, filepath.Join(dir, "go.mod"), "module register\n\ngo 1.27\n\nrequire github.com/sequitur-kv/sequitur v0.0.0\n\nreplace github.com/sequitur-kv/sequitur => "+root+"\n")
 	return dir
 }
 

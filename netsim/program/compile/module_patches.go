@@ -135,7 +135,7 @@ var modulePatches = []modulePatch{
 	// The driver mattn/go-sqlite3 needs cgo. This patch reimplements its API on top of a SQLite without cgo.
 	{
 		path:   sqlite3Path,
-		pinned: "v1.14.55",
+		pinned: "v1.14.58",
 		files: map[string]string{
 			"static_mock.go":     "modules/sqlite3.go.txt",
 			"world_conn.go":      "modules/sqlite3-conn.go.txt",

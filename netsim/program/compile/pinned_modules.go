@@ -28,7 +28,7 @@ import (
 
 const (
 	sysPath     = "golang.org/x/sys"
-	sysVersion  = "v0.49.0"
+	sysVersion  = "v0.51.0"
 	sqlite3Path = "github.com/mattn/go-sqlite3"
 
 	// bundlePath is the path of the SQLite bundle: a generated module that exists only during a build, and contains

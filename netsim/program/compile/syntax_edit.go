@@ -9,7 +9,6 @@ import (
 	"go/ast"
 	"go/build/constraint"
 	"go/parser"
-	"go/scanner"
 	"go/token"
 	"slices"
 )
@@ -51,14 +50,9 @@ type editTarget struct {
 	text string
 }
 
-// parseGo parses a source file. It accepts the generic methods of Go 1.27, which the parser of Go 1.26 reads correctly
-// but reports as errors.
+// parseGo parses a source file with its comments.
 func parseGo(source []byte) (*ast.File, error) {
-	file, err := parser.ParseFile(token.NewFileSet(), "", source, parser.ParseComments|parser.SkipObjectResolution|parser.AllErrors)
-	if list, ok := errors.AsType[scanner.ErrorList](err); ok {
-		err = slices.DeleteFunc(list, func(e *scanner.Error) bool { return e.Msg == "method must have no type parameters" }).Err()
-	}
-	return file, err
+	return parser.ParseFile(token.NewFileSet(), "", source, parser.ParseComments|parser.SkipObjectResolution)
 }
 
 // apply returns a copy of source in which the selected syntax node has been rewritten.

@@ -1,6 +1,6 @@
 module github.com/sequitur-kv/sequitur/netsim/program/found
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/sequitur-kv/sequitur => ../../..
 
@@ -55,7 +55,7 @@ require (
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/ipfs/go-log/v2 v2.9.2 // indirect
 	github.com/kevinburke/ssh_config v1.6.0 // indirect
-	github.com/klauspost/compress v1.20.1 // indirect
+	github.com/klauspost/compress v1.21.1 // indirect
 	github.com/kr/pretty v0.3.1 // indirect
 	github.com/kr/text v0.2.0 // indirect
 	github.com/mattn/go-colorable v0.1.14 // indirect

@@ -1,6 +1,6 @@
 module github.com/sequitur-kv/sequitur/netsim/program/example/gossip
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/sequitur-kv/sequitur => ../../../..
 
@@ -24,5 +24,5 @@ require (
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
 	github.com/tetratelabs/wazero v1.12.0 // indirect
 	golang.org/x/net v0.57.0 // indirect
-	golang.org/x/sys v0.49.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 )

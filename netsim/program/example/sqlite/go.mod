@@ -1,11 +1,11 @@
 module github.com/sequitur-kv/sequitur/netsim/program/example/sqlite
 
-go 1.26.0
+go 1.27.0
 
 replace github.com/sequitur-kv/sequitur => ../../../..
 
 require (
-	github.com/mattn/go-sqlite3 v1.14.55
+	github.com/mattn/go-sqlite3 v1.14.58
 	github.com/sequitur-kv/sequitur v0.0.0
 )
 
@@ -13,5 +13,5 @@ require (
 	github.com/anishathalye/porcupine v1.3.1 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/tetratelabs/wazero v1.12.0 // indirect
-	golang.org/x/sys v0.49.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 )
