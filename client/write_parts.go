@@ -126,22 +126,12 @@ func marshalValue(value any) ([]byte, error) {
 	return marshalLossless(value)
 }
 
-// marshalUnescaped is like json.Marshal, but does not escape HTML characters, so it preserves the text of a
-// json.RawMessage.
-func marshalUnescaped(value any) ([]byte, error) {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(value)
-	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), err
-}
-
 // marshalSetElement encodes a set element with the same string escapes as the Python and TypeScript clients, because
 // release 0.4.0 compares elements by their text.
 func marshalSetElement(element any) ([]byte, error) {
 	text, err := marshalUnescaped(element)
-	// Unescape U+2028 and U+2029. The first replacement leaves an escaped backslash as it is, so that its second
-	// character is not mistaken for the start of an escape sequence.
+	// An element that encodes itself may still have escaped U+2028 and U+2029. The first replacement leaves an escaped
+	// backslash as it is, so that its second character is not mistaken for the start of an escape sequence.
 	return []byte(strings.NewReplacer(`\\`, `\\`, `\u2028`, "\u2028", `\u2029`, "\u2029").Replace(string(text))), err
 }
 

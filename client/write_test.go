@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"maps"
@@ -289,6 +290,16 @@ func TestTransact(t *testing.T) {
 	for key, part := range map[string]client.Part{"new": client.Add("new", -2, client.AtLeast(0)), "found": client.Check("found", client.IfAbsent())} {
 		wantNotMet(t, errOf(store.Transact(ctx, []string{"new"}, func(map[string]client.Entry) ([]client.Part, error) { return []client.Part{part}, nil })), key)
 	}
+}
+
+func TestRawValueKeepsItsText(t *testing.T) {
+	t.Parallel()
+	store, ctx := storetest.New(t).Client(), t.Context()
+	const text = "[\"<R&D>\u2028\u2029\"," + `"\u003c\u2028\/"]`
+	wantErr(t, store.Put(ctx, "one", json.RawMessage(text)), nil)
+	_, err := store.Write(ctx, client.Put("a", json.RawMessage(text)), client.Put("b", json.RawMessage(text)))
+	wantErr(t, err, nil)
+	wantValues(ctx, t, store, map[string]string{"one": text, "a": text, "b": text})
 }
 
 func TestElementsAreSpelledAsOtherClientsDo(t *testing.T) {

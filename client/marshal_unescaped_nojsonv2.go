@@ -1,0 +1,18 @@
+//go:build !goexperiment.jsonv2
+
+package client
+
+import (
+	"bytes"
+	"encoding/json"
+)
+
+// marshalUnescaped is like json.Marshal, but does not escape HTML characters, so it preserves the text of a
+// json.RawMessage. This version is for programs that are built with GOEXPERIMENT=nojsonv2.
+func marshalUnescaped(value any) ([]byte, error) {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(value)
+	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), err
+}
