@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/internal/base/flaghelp"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
@@ -74,6 +75,7 @@ separate process with its own data directory, which you can kill and restart.`,
 	root.AddCommand(newGetCommand(env), newPutCommand(env), newDeleteCommand(env), newListCommand(env), newWatchCommand(env),
 		newAddCommand(env), newTouchCommand(env), newLockCommand(env), newUsageCommand(env))
 	groupFlagsInHelp(root)
+	flaghelp.OmitBoolValues(root)
 	return root
 }
 

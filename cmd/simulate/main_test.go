@@ -302,8 +302,8 @@ func TestUsageErrorsSuggestAFix(t *testing.T) {
 		{[]string{"foo"}, `unknown command "foo" (known: convert, explain, explore, hunt, inspect, judge, merge, replay, replay-node, rules, run, scenarios, shrink, sweep, version`, "simulate --help"},
 		{[]string{"sweep", "1..5"}, `unexpected argument "1..5"; use a flag, for example: simulate sweep --seeds 1..1000`, "simulate sweep --help"},
 		{[]string{"run", "7"}, `unexpected argument "7"; use a flag, for example: simulate run --seed 7`, "simulate run --help"},
-		{[]string{"run", "--seed", "x"}, `invalid argument "x" for "--seed" flag: expected a whole number`, "simulate run --help"},
-		{[]string{"--workers", "many"}, `invalid argument "many" for "--workers" flag: expected a whole number`, "simulate --help"},
+		{[]string{"run", "--seed", "x"}, `invalid argument "x" for "--seed" flag: must be a non-negative integer`, "simulate run --help"},
+		{[]string{"--workers", "many"}, `invalid argument "many" for "--workers" flag: must be an integer`, "simulate --help"},
 		{[]string{"--scenario", "none"}, `simulate: unknown scenario "none" (known: standard`, "simulate --help"},
 		{[]string{"sweep", "--scenario", "none"}, `simulate: unknown scenario "none"`, "simulate sweep --help"},
 	} {

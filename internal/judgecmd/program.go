@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"github.com/spf13/cobra"
+
+	"github.com/sequitur-kv/sequitur/internal/base/flaghelp"
 )
 
 // exitError is an error that carries the program's exit code. It is not printed, because the result already has been.
@@ -18,6 +20,7 @@ func (e exitError) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
 func Run(ctx context.Context, version string, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	exit := func(code int) error { return exitError(code) }
 	root := NewJudgeCommand(exit)
+	flaghelp.OmitBoolValues(root)
 	root.AddCommand(NewConvertCommand(exit))
 	root.SilenceErrors, root.SilenceUsage, root.CompletionOptions.DisableDefaultCmd = true, true, true
 	root.SetArgs(append([]string{}, args...)) // cobra takes nil for os.Args

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/internal/base/flaghelp"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/internal/version"
 )
@@ -116,6 +117,7 @@ func (c console) execute(ctx context.Context, args []string) error {
 	flags.BoolVar(&o.json, "json", false, "print the result as JSON")
 	flags.BoolVarP(&o.verbose, "verbose", "v", false, "print the service's output and each request while try discovers its API")
 	command.CompletionOptions.DisableDefaultCmd = true
+	flaghelp.OmitBoolValues(command)
 	command.SetArgs(args)
 	command.SetOut(c.out)
 	command.SetErr(c.progress)

@@ -70,6 +70,7 @@ const (
 var (
 	// terminal lists the libraries that commands may use for their user interface.
 	terminal = []string{
+		"./internal/base/flaghelp",
 		"github.com/spf13/cobra",
 		"github.com/vbauerster/mpb/v8/...",
 		"github.com/fatih/color",

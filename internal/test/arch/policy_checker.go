@@ -52,8 +52,11 @@ var checkerPolicies = []packagePolicy{
 		// This package may have few dependencies, because it is linked into the judge binary, which is only a few
 		// megabytes, and into a WebAssembly build.
 		packages: "./internal/judgecmd",
-		allow:    []string{"./checker/...", "./internal/base/words", "github.com/spf13/cobra", "github.com/klauspost/compress/zstd"},
-		never:    portable,
+		allow: []string{
+			"./checker/...", "./internal/base/flaghelp", "./internal/base/words", "github.com/spf13/cobra",
+			"github.com/klauspost/compress/zstd",
+		},
+		never: portable,
 	},
 	{packages: "./cmd/judge", allow: []string{"./internal/judgecmd", "./internal/version"}, never: portable},
 }

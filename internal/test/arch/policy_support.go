@@ -21,6 +21,7 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/base/inlinehttp"},
 	{packages: "./internal/base/diskcheck", allow: []string{"./core"}},
 	{packages: "./internal/base/errno"},
+	{packages: "./internal/base/flaghelp", allow: []string{"github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	{packages: "./internal/base/keylist"},
 	{packages: "./internal/base/lines"},
 	{packages: "./internal/base/timestamp"},

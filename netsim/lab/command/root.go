@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/internal/base/flaghelp"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -128,14 +129,6 @@ func requireCapsuleArgs(maxFiles int) cobra.PositionalArgs {
 	}
 }
 
-// explainFlagError replaces a strconv error with a hint for the user.
-func explainFlagError(_ *cobra.Command, err error) error {
-	if what, _, ok := strings.Cut(err.Error(), ": strconv."); ok {
-		return fmt.Errorf("%s: expected a whole number", what)
-	}
-	return err
-}
-
 const exitCodesHelp = `Exit codes:
   0  no violation (replay: the result matches the capsule)
   1  a violation or a panic (replay: the result differs)
@@ -171,7 +164,7 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	}
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	root.SetFlagErrorFunc(explainFlagError)
+	flaghelp.OmitBoolValues(root)
 	root.PersistentFlags().BoolVar(&c.json, "json", false, "print the result as JSON")
 	for _, name := range []string{"workers", "scenario", p.Judge, "capsules", "verbose"} {
 		if name != "" {
