@@ -12,7 +12,7 @@ import (
 
 // module has the layout of the repository. Its simulator fails if it gets an argument.
 var module = fstest.MapFS{
-	"go.mod": {Data: []byte("module example.com/m\n\ngo 1.26\n")},
+	"go.mod": {Data: []byte("module example.com/m\n\ngo 1.27\n")},
 	"cmd/simulate/main.go": {Data: []byte(`package main
 import ("os"; "example.com/m/core")
 func main() { core.Step(0); os.Exit(len(os.Args) - 2) }
@@ -46,8 +46,8 @@ func TestReport(t *testing.T) {
 	const want = `The sweep reached 37.5 % of the core: 3 of 8 statements.
 
 core/step.go: 4 of 7 statements not reached
-     3  lines 7-11       Step
-     1  lines 4-6        Step
+     3  lines 8-11       Step
+     1  lines 5-6        Step
 
 core/part/part.go: 1 of 1 statement not reached
      1  lines 2-2        Rare
