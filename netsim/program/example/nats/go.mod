@@ -3,7 +3,7 @@ module github.com/sequitur-kv/sequitur/netsim/program/example/nats
 go 1.27.0
 
 require (
-	github.com/nats-io/nats-server/v2 v2.15.4
+	github.com/nats-io/nats-server/v2 v2.15.3 // TestStreamLost reproduces a bug that v2.15.4 fixes
 	github.com/nats-io/nats.go v1.56.0
 	github.com/sequitur-kv/sequitur v0.0.0
 )
