@@ -3,7 +3,7 @@
 
 GOLANGCI_VERSION := v2.16.0
 GOLANGCI := bin/golangci-lint-$(GOLANGCI_VERSION)
-GORELEASER_VERSION := v2.20.7
+GORELEASER_VERSION := v2.17.0
 GORELEASER := bin/goreleaser-$(GORELEASER_VERSION)
 
 # Selects a part of test-with, test-shell, test-programs, test-found, test-releases or bench.
