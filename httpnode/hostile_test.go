@@ -263,6 +263,18 @@ func testBodyBudget(t *testing.T) {
 	}
 }
 
+func TestManyHeaderLines(t *testing.T) {
+	server := realNode(t, Config{}).newServer()
+	listener := listen(t)
+	go func() { _ = server.Serve(listener) }() // it returns ErrServerClosed
+	defer server.Close()
+	c := connect(t, listener.Addr().String())
+	c.send("GET /healthz HTTP/1.1\r\nHost: n\r\n" + strings.Repeat("X: 1\r\n", 5000) + "\r\n")
+	if line, err := c.reader.ReadString('\n'); err != nil || line != "HTTP/1.1 200 OK\r\n" {
+		t.Errorf("got %q, %v; want status 200", line, err)
+	}
+}
+
 // TestSlowHeader checks that a client that never completes its header is disconnected. It shortens the timeout.
 func TestSlowHeader(t *testing.T) {
 	n := realNode(t, Config{})

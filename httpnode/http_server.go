@@ -61,6 +61,7 @@ func (n *Node) newServer() httpServer {
 			WriteTimeout:                 writeTimeout,
 			IdleTimeout:                  idleTimeout,
 			MaxHeaderBytes:               maxHeaderBytes,
+			MaxHeaderValueCount:          maxHeaderBytes, // only their size limits the number of lines
 			Protocols:                    protocols,
 			HTTP2: &http.HTTP2Config{
 				MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxHTTP2Frame, WriteByteTimeout: watchWriteTimeout,
