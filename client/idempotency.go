@@ -110,10 +110,10 @@ func (c *writeCall) leaveSharedStream(o *attemptOutcome) bool {
 	return true
 }
 
-// prepareSimplerRetry handles a write that a node rejected only because it could not make it a command, if no other
-// node needs to be tried. If it is safe, it makes the write plain and returns true, and the caller resends the write to
-// the same node.
-func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) bool {
+// prepareResend handles a write that a node rejected only because it could not make it a command, if no other
+// address needs to be tried. It reports whether the caller should resend the write to the same address: unchanged if
+// that may lead to another node, and otherwise as a plain write, if that is safe.
+func (c *writeCall) prepareResend(ctx context.Context, o *attemptOutcome) bool {
 	needs := o.needs()
 	if needs == needsQuorum && o.id != "" && c.maybeApplied {
 		c.missedQuorum = true
@@ -136,6 +136,8 @@ func (c *writeCall) prepareSimplerRetry(ctx context.Context, o *attemptOutcome) 
 		return false
 	case c.request.allowsSingleReplica() && !c.maybeApplied && !o.singleReplica:
 		return true // the response has shown that the shard spans regions
+	case c.quorum == quorumPreferred && !c.route.isRuledOut(o.node):
+		return true // a load balancer may choose a node with a quorum for the same command
 	case c.takeDetour(ctx, o.node):
 		return false
 	}

@@ -76,6 +76,13 @@ func (r *route) recordFailure(n *node, failure policy.Failure, began time.Time) 
 	r.store.startProbes(due)
 }
 
+// isRuledOut reports whether n has refused the call often enough to show that it leads to no quorum.
+func (r *route) isRuledOut(n *node) bool {
+	r.lock()
+	defer r.unlock()
+	return r.IsRuledOut(time.Now(), &n.Endpoint)
+}
+
 // takeRetry takes one retry from the client's budget, and reports whether there was one.
 func (r *route) takeRetry() bool {
 	p := r.lock()

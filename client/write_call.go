@@ -202,7 +202,7 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	if o.isTransient() && o.needs() != needsRelease { // that concerns the cluster, and not the node
 		c.recordFailure(ctx, o)
 	}
-	if c.leaveSharedStream(o) || c.prepareSimplerRetry(ctx, o) {
+	if c.leaveSharedStream(o) || c.prepareResend(ctx, o) {
 		c.resendTo = o.node
 		return nil, false, nil
 	}

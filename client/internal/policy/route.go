@@ -174,11 +174,11 @@ func (r *Route) shouldRepeat(now time.Time, e *Endpoint) bool {
 			attempts++
 		}
 	}
-	return attempts > 0 && r.Refusals(e) >= attempts && !r.isRuledOut(now, e)
+	return attempts > 0 && r.Refusals(e) >= attempts && !r.IsRuledOut(now, e)
 }
 
-// isRuledOut reports whether e has refused the call often enough to show that it leads to no quorum.
-func (r *Route) isRuledOut(now time.Time, e *Endpoint) bool {
+// IsRuledOut reports whether e has refused the call often enough to show that it leads to no quorum.
+func (r *Route) IsRuledOut(now time.Time, e *Endpoint) bool {
 	searched := within(now, e.searchedAt, NoQuorumPenalty)
 	switch {
 	case !e.Indirect, searched && r.Goal == Fresher:
@@ -264,14 +264,14 @@ const (
 // Search returns the state of the call's search for a quorum.
 func (p *Policy) Search(now time.Time, r *Route) Verdict {
 	// Another failure at an indirect endpoint concerns only one of its nodes.
-	unfinished := func(f refusal) bool { return !r.isRuledOut(now, f.by) }
+	unfinished := func(f refusal) bool { return !r.IsRuledOut(now, f.by) }
 	if len(r.refusals) == 0 || slices.ContainsFunc(r.refusals, unfinished) {
 		return Possible
 	}
 	verdict := Exhausted
 	for _, e := range p.reachableReplicas(r) {
 		switch {
-		case r.isRuledOut(now, e):
+		case r.IsRuledOut(now, e):
 		case !slices.Contains(r.rejected, e):
 			return Possible
 		case e.probing:

@@ -136,6 +136,8 @@ class Call:
             if self._remaining() <= 0 or retry.cluster_was_replaced:
                 self._give_up()
             reply = self._attempt(node)
+            while self._should_repeat(node, reply):
+                reply = self._attempt(node)
             if reply.needs == "quorum" and not retry.maybe_applied and self._take_detour(node):
                 continue
             if retry.plan.simplify(retry.last, reply, retry.maybe_applied):
@@ -189,6 +191,14 @@ class Call:
         if not self._remaining():
             return None if self._request.long_poll else "unanswered"  # the end of a wait is not the node's fault
         return "unanswered" if isinstance(reply.cause, Impatient) else "unreachable"
+
+    def _should_repeat(self, node: Node, reply: Reply) -> bool:
+        """Report whether a write that stays in its region was refused, but may find a quorum at the same address."""
+        request, retry = self._request, self._retry
+        if reply.needs != "quorum" or not request.writes or request.consistency == "available":
+            return False
+        may_fall_back = retry.plan.may_be_plain and not retry.maybe_applied
+        return may_fall_back and self._nodes.is_multi_region(request.keys) and not self._route.has_ruled_out(node)
 
     def _may_take_detour(self) -> bool:
         """Report whether the call stays with the nearest node only to avoid the latency of other regions."""

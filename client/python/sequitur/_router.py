@@ -60,6 +60,11 @@ class Router(Route):
         with self._policy() as policy:
             return policy.take_retry(time.monotonic())
 
+    def has_ruled_out(self, node: Node) -> bool:
+        """Report whether node has refused the call often enough to show that it leads to no quorum."""
+        with self._policy():
+            return self.is_ruled_out(time.monotonic(), node)
+
     def no_quorum_reachable(self, timeout: float) -> bool:
         """Report whether every reachable replica has shown that it has no quorum. This may wait for up to timeout."""
         deadline = time.monotonic() + timeout

@@ -122,6 +122,14 @@ class Call {
     return undefined;
   }
 
+  /** Reports whether a write that stays in its region was refused, but may find a quorum at the same address. */
+  #shouldRepeat(node: Node, reply: Reply): boolean {
+    const { consistency, key, needsQuorum, quorum, id } = this.request;
+    if (reply.fields?.needs !== "quorum" || !isWrite(this.request) || consistency !== "default") return false;
+    const mustBeCommand = needsQuorum || quorum || typeof id === "string" || this.#retry.maybeApplied;
+    return !mustBeCommand && this.nodes.spansRegions(key) && !this.#route.isRuledOut(now(), node);
+  }
+
   /** Reports whether the call stays with the nearest node only to avoid the latency of other regions. */
   #mayTakeDetour(): boolean {
     const { consistency, key, severalKeys, needsQuorum, quorum, longPoll, plain, id } = this.request;
@@ -219,6 +227,7 @@ class Call {
     }
     let reply = await this.#send(node);
     if (this.#retry.leaveSharedStream(reply)) reply = await this.#send(node);
+    while (this.#shouldRepeat(node, reply)) reply = await this.#send(node);
     if (reply.fields?.needs === "quorum" && await this.#takeDetour(node)) return undefined;
     return this.#retry.retryWithLess(node, reply) ? this.#send(node) : reply;
   }

@@ -69,6 +69,36 @@ func testBalancer(t *testing.T, d *driver) {
 	await(t, "a read leaves the isolated node", func() bool { return clients[2].do("get", "login").is("absent") })
 }
 
+// testBalancerAcrossRegions gives the first three attempts of a write to an isolated node of a shard that spans
+// regions. The write must find the quorum behind the same address.
+func testBalancerAcrossRegions(t *testing.T, d *driver) {
+	cluster := startNearCluster(t, 0)
+	cluster.spansRegions.Store(true)
+	balancer := cluster.near
+	c := d.openPinned("a", 30, balancer.url)
+	c.do("put", "k", 1, strong).succeeds()
+	cluster.isolateNear(t)
+	route := func(n int64, w http.ResponseWriter, r *http.Request) {
+		if n <= 3 {
+			proxyTo(balancer.node, w, r)
+		} else {
+			proxyTo(cluster.other, w, r)
+		}
+	}
+	direct := d.openPinned("b", 30, cluster.other.Address)
+
+	balancer.set(route)
+	c.do("add", "n", 1).returns(1)
+	c.do("fallbacks").returns(list{})
+	direct.do("get", "n", strong).returns(1)
+
+	c = d.openPinned("c", 30, balancer.url) // it does not know of the refusals
+	balancer.set(route)
+	c.do("write", list{object{"key": "x", "value": 1}, object{"key": "y", "value": 2}}).succeeds()
+	c.do("fallbacks").returns(list{})
+	direct.do("get", "y", strong).returns(2)
+}
+
 // testSlowNode delays every response of the only node for longer than a probe or a discovery waits.
 func testSlowNode(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]

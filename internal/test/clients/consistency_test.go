@@ -237,7 +237,8 @@ func testMultiRegion(t *testing.T, d *driver) {
 	})
 	c.do("add", "n", 1).returns(1)
 	c.do("put", "k", 3).succeeds()
-	east.wantAttempts(t, "id1", "none", "id2 w=1")
+	refused := slices.Repeat([]string{"id1"}, 12) // the proxy could be a load balancer
+	east.wantAttempts(t, append(refused, "none", "id2 w=1")...)
 	sites[1].wantAttempts(t)
 	sites[2].wantAttempts(t)
 
