@@ -74,7 +74,8 @@ func newSoakLoad(ctx context.Context, c *soakCluster, record *soakRecord, docume
 func (c *soakCluster) newClient(region int, record *soakRecord) (*client.Store, error) {
 	// The nodes ignore the secret. It tells the network where a connection comes from, so that the client can keep its
 	// own transport.
-	config := client.Config{Region: regionName(region), Secret: "client-in-" + regionName(region), OnFallback: record.reportFallback}
+	config := client.Config{Region: regionName(region), Secret: "client-in-" + regionName(region)}
+	config.OnFallback = func(key string) { record.reportFallback(region, key) }
 	c.network.AddClient(config.Secret, soakNodes+region)
 	var backends []string
 	for i := region; i < soakNodes; i += soakRegions {

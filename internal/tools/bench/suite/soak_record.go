@@ -191,11 +191,12 @@ func (s *soakRecord) reportViolation(format string, args ...any) {
 	s.note(&s.violations, "VIOLATION", fmt.Sprintf(format, args...))
 }
 
-// reportFallback records that a write of key was applied without a quorum.
-func (s *soakRecord) reportFallback(key string) {
+// reportFallback records that the client of a region wrote key without a quorum.
+func (s *soakRecord) reportFallback(region int, key string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.note(&s.fallbacks, "fallback", fmt.Sprintf("a write of %s found no quorum (%s)", key, s.faultSince(time.Now()).name))
+	fault := s.faultSince(time.Now())
+	s.note(&s.fallbacks, "fallback", fmt.Sprintf("a write of %s in %s found no quorum (%s)", key, regionName(region), fault.name))
 }
 
 // addToHistory passes a read or write of a shared key to the consistency checker, and prints a violation as soon as the
