@@ -160,7 +160,10 @@ func (s *Store) validateAndSend(ctx context.Context, w *writeBuilder) (*nodeResp
 	if w.err != nil {
 		return nil, w.err
 	}
-	r := w.buildRequest()
+	r, err := w.buildRequest()
+	if err != nil { // the values are already JSON, but the request nests them deeper
+		return nil, &Error{Code: Invalid, Key: r.key, Reason: "cannot encode the request as JSON: " + err.Error(), Cause: err}
+	}
 	resp, err := s.callWithFailover(ctx, r)
 	w.unresolvedID = r.unresolvedID
 	if key, failed := keyOfFailedCondition(err); failed {
@@ -195,9 +198,9 @@ func keyOfFailedCondition(err error) (key string, failed bool) {
 
 // buildRequest encodes the write. It uses the single-key endpoint if that can express the write, and a transaction
 // otherwise.
-func (w *writeBuilder) buildRequest() *request {
+func (w *writeBuilder) buildRequest() (r *request, err error) {
 	first := &w.changes[0]
-	r := newSingleKeyRequest(http.MethodPost, first.key)
+	r = newSingleKeyRequest(http.MethodPost, first.key)
 	r.replicas = w.replicas
 	r.repeatable = w.repeatable
 	r.idSource = w.idSource
@@ -221,8 +224,8 @@ func (w *writeBuilder) buildRequest() *request {
 		}
 		r.path = listPath
 		r.key = ""
-		r.body, _ = marshalUnescaped(map[string]any{"changes": changes}) // cannot fail: the values are already JSON
-		return r
+		r.body, err = marshalUnescaped(map[string]any{"changes": changes})
+		return r, err
 	}
 	switch r.condition = first.condition; {
 	case first.Delete:
@@ -234,9 +237,9 @@ func (w *writeBuilder) buildRequest() *request {
 		r.method = http.MethodPut
 		fallthrough
 	default:
-		r.body, _ = marshalUnescaped(first) // cannot fail: the values are already JSON
+		r.body, err = marshalUnescaped(first)
 	}
-	return r
+	return r, err
 }
 
 // newSingleKeyRequest returns an HTTP request with the given method for a single key.

@@ -219,10 +219,12 @@ func TestInvalidWrites(t *testing.T) {
 		t.Errorf("%s %s was sent", r.Method, r.URL)
 		return 400, "{}"
 	})})
+	deep := json.RawMessage(strings.Repeat("[", 9999) + strings.Repeat("]", 9999))
 	for why, call := range map[string]call{
 		"must have at least one change":   write(client.WaitForAllReplicas()),
 		"key must not be empty":           write(client.Put("a", 1), client.Delete("")),
 		"cannot encode the value as JSON": write(client.Insert("a", func() {})),
+		"cannot encode the request":       write(client.Put("a", deep), client.Delete("b")),
 		"changes this key twice":          write(client.Put("a", 1), client.Add("a", 1)),
 		"two different conditions":        write(client.Delete("a", client.IfExists()), client.Check("a", client.IfAbsent())),
 		"requires a condition":            write(client.Check("a", client.Option{})),
