@@ -35,7 +35,7 @@ func stringIn(value any) string {
 	case json.Marshaler, encoding.TextMarshaler, json.Number, *json.Number:
 		return ""
 	}
-	if v := reflect.Indirect(reflect.ValueOf(value)); v.Kind() == reflect.String {
+	if v := reflect.Indirect(reflect.ValueOf(value)); v.Kind() == reflect.String && !encodesItselfInV2(value) {
 		return v.String()
 	}
 	return ""
@@ -75,7 +75,7 @@ func unmarshalValue(text []byte, into any) error {
 			*target = unmarshalBinaryString(text)
 		}
 	default:
-		if v := reflect.ValueOf(into).Elem(); v.Kind() == reflect.String {
+		if v := reflect.ValueOf(into).Elem(); v.Kind() == reflect.String && !decodesItselfInV2(into) {
 			v.SetString(unmarshalBinaryString(text))
 		}
 	}

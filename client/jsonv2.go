@@ -3,6 +3,7 @@
 package client
 
 import (
+	"encoding"
 	"encoding/json"
 	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
@@ -12,4 +13,19 @@ import (
 // text of a json.RawMessage. A json.Encoder would escape the latter two in spite of SetEscapeHTML(false).
 func marshalUnescaped(value any) ([]byte, error) {
 	return jsonv2.Marshal(value, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.EscapeForJS(false))
+}
+
+// encodesItselfInV2 reports whether json.Marshal calls a method of value that it ignores without encoding/json/v2.
+func encodesItselfInV2(value any) bool {
+	switch value.(type) {
+	case jsonv2.MarshalerTo, encoding.TextAppender:
+		return true
+	}
+	return false
+}
+
+// decodesItselfInV2 is like encodesItselfInV2, for json.Unmarshal.
+func decodesItselfInV2(target any) bool {
+	_, ok := target.(jsonv2.UnmarshalerFrom)
+	return ok
 }

@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 )
 
+// This file replaces jsonv2.go in programs that are built with GOEXPERIMENT=nojsonv2.
+
 // marshalUnescaped is like json.Marshal, but does not escape HTML characters, so it preserves the text of a
-// json.RawMessage. This version is for programs that are built with GOEXPERIMENT=nojsonv2.
+// json.RawMessage.
 func marshalUnescaped(value any) ([]byte, error) {
 	var text bytes.Buffer
 	encoder := json.NewEncoder(&text)
@@ -16,3 +18,6 @@ func marshalUnescaped(value any) ([]byte, error) {
 	err := encoder.Encode(value)
 	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), err
 }
+
+func encodesItselfInV2(any) bool { return false }
+func decodesItselfInV2(any) bool { return false }

@@ -1,0 +1,15 @@
+package client
+
+import (
+	"encoding/json"
+	"testing"
+)
+
+// TestMarshalUnescaped also runs with nojsonv2.go as the only other file, so it must use nothing else of the package.
+func TestMarshalUnescaped(t *testing.T) {
+	const raw = "[\"<R&D>\u2028\u2029\"," + `"\u003c\u2028\/"]`
+	got, err := marshalUnescaped([]any{json.RawMessage(raw), "<"})
+	if want := "[" + raw + `,"<"]`; err != nil || string(got) != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
