@@ -226,8 +226,7 @@ class Call {
       }
     }
     let reply = await this.#send(node);
-    if (this.#retry.leaveSharedStream(reply)) reply = await this.#send(node);
-    while (this.#shouldRepeat(node, reply)) reply = await this.#send(node);
+    while (this.#retry.leaveSharedStream(reply) || this.#shouldRepeat(node, reply)) reply = await this.#send(node);
     if (reply.fields?.needs === "quorum" && await this.#takeDetour(node)) return undefined;
     return this.#retry.retryWithLess(node, reply) ? this.#send(node) : reply;
   }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
@@ -76,7 +77,11 @@ func testBalancerAcrossRegions(t *testing.T, d *driver) {
 	cluster.spansRegions.Store(true)
 	balancer := cluster.near
 	c := d.openPinned("a", 30, balancer.url)
-	c.do("put", "k", 1, strong).succeeds()
+	c.do("add", "n", 1).returns(1)
+	// A copy of the client has used the next key of its stream, which only the quorum can report.
+	stream, number := splitStreamKey(t, balancer.ids()[0])
+	_, err := cluster.other.Client().Add(t.Context(), "n", 1, client.IdempotencyKey(fmt.Sprint(stream, ".", number+1)))
+	must(t, err)
 	cluster.isolateNear(t)
 	route := func(n int64, w http.ResponseWriter, r *http.Request) {
 		if n <= 3 {
@@ -88,9 +93,9 @@ func testBalancerAcrossRegions(t *testing.T, d *driver) {
 	direct := d.openPinned("b", 30, cluster.other.Address)
 
 	balancer.set(route)
-	c.do("add", "n", 1).returns(1)
+	c.do("add", "n", 1).returns(3)
 	c.do("fallbacks").returns(list{})
-	direct.do("get", "n", strong).returns(1)
+	direct.do("get", "n", strong).returns(3)
 
 	c = d.openPinned("c", 30, balancer.url) // it does not know of the refusals
 	balancer.set(route)
