@@ -149,6 +149,7 @@ func (h *modulePatch) createCopy(dir string, g *buildEnv, m *moduleCopySource) (
 	}
 	if h.path == sqlite3Path {
 		mod = append(mod, "\nrequire "+bundlePath+" v0.0.0\n"...)
+		added["world_version.go"] = sqlite3VersionFile(m.required)
 	}
 	hash := fnv.New64a()
 	if _, cached := relativePathInside(g.modCache, m.Dir); !cached {

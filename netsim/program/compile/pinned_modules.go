@@ -69,7 +69,8 @@ var bundledEdits = map[string][]fileEdit{
 // moduleCopySource is the version of a module from which a patched copy is made.
 type moduleCopySource struct {
 	*listedModule
-	mod []byte // go.mod of the copy if this is the pinned version, otherwise nil
+	mod      []byte // go.mod of the copy if this is the pinned version, otherwise nil
+	required string // the version that the program uses outside the simulator
 }
 
 var languageLine = regexp.MustCompile(`(?m)^(go|toolchain)[ \t]+(\S+).*$`)
@@ -78,15 +79,25 @@ var languageLine = regexp.MustCompile(`(?m)^(go|toolchain)[ \t]+(\S+).*$`)
 // than the version that the patch pins, the pinned version is chosen, unless m is a fork or the pinned version cannot
 // be downloaded. In all other cases m is chosen.
 func (g *buildEnv) choosePinnedVersion(ctx context.Context, h *modulePatch, m *listedModule) (*moduleCopySource, error) {
-	if h.pinned == "" || m.isReplacedByFork() || isNewerVersion(cmp.Or(m.Replace, m).Version, h.pinned) {
-		return &moduleCopySource{listedModule: m}, nil
+	if m.isReplacedByFork() {
+		return &moduleCopySource{listedModule: m, required: m.Version}, nil
+	}
+	required := cmp.Or(m.Replace, m).Version
+	if h.pinned == "" || isNewerVersion(required, h.pinned) {
+		return &moduleCopySource{listedModule: m, required: required}, nil
 	}
 	pinned, err := g.downloadModule(ctx, moduleVersion{m.Path, h.pinned})
 	if err != nil && m.Dir != "" {
-		return &moduleCopySource{listedModule: m}, nil
+		return &moduleCopySource{listedModule: m, required: required}, nil
 	}
 	mod := bytes.TrimSpace(languageLine.ReplaceAll(g.goModForCopy(m), nil)) // keep its requirements, which affect the versions of other modules
-	return &moduleCopySource{listedModule: pinned, mod: append(mod, "\n\ngo "+unenforcedGoVersion+"\n"...)}, err
+	mod = append(mod, "\n\ngo "+unenforcedGoVersion+"\n"...)
+	return &moduleCopySource{listedModule: pinned, mod: mod, required: required}, err
+}
+
+// sqlite3VersionFile returns a source file that tells the substitute for go-sqlite3 which version it must imitate.
+func sqlite3VersionFile(required string) []byte {
+	return fmt.Appendf(nil, "package sqlite3\n\nconst since1_14_56 = %t\n", isNewerVersion(required, "v1.14.55"))
 }
 
 // isNewerVersion reports whether version a is newer than b. A version that ends in +incompatible predates the module's

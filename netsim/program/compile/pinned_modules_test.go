@@ -106,6 +106,40 @@ func TestOldSQLite(t *testing.T) {
 	}
 }
 
+// TestSQLiteFollowsRequiredVersion checks the three results that version 1.14.56 of the driver has changed.
+func TestSQLiteFollowsRequiredVersion(t *testing.T) {
+	const source = `package main
+
+import (
+	"database/sql"
+	"time"
+
+	_ "github.com/mattn/go-sqlite3"
+)
+
+func main() {
+	db, _ := sql.Open("sqlite3", ":memory:")
+	db.Exec("CREATE TABLE t (b BOOLEAN, at TIMESTAMP); INSERT INTO t VALUES (-1, 32503680000000)")
+	var negative bool
+	var at time.Time
+	db.QueryRow("SELECT b, at FROM t").Scan(&negative, &at)
+	result, _ := db.Exec("INSERT INTO t (b) VALUES (0), (1) RETURNING b")
+	changed, _ := result.RowsAffected()
+	println(negative, at.Year(), changed)
+}
+`
+	for version, want := range map[string]string{"v1.14.55": "false 1830 1", "v1.14.56": "true 3000 2"} {
+		dir, _ := oldModule(t, source, sqlite3Path+" "+version)
+		wasm, err := Program(t.Context(), ".", "-C", dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := printed(t, wasm); got != want {
+			t.Errorf("%s: got %q, want %q", version, got, want)
+		}
+	}
+}
+
 func TestInLanguage(t *testing.T) {
 	for _, test := range []struct{ text, language, want string }{
 		{"package p\n", "1.26.0", "//go:build go1.26\n\npackage p\n"},
