@@ -86,7 +86,7 @@
 //	get_put_delete.go, write_options.go  Get, Put, Delete and Touch; write options
 //	counter_set.go                       Add, Insert and Remove
 //	write_parts.go, write.go             the change to one key; Write, and the encoding of all writes
-//	jsonv2.go, nojsonv2.go               what differs with and without encoding/json/v2
+//	jsonv2.go, nojsonv2.go               JSON encoding with and without encoding/json/v2
 //	read_keys.go                         Read
 //	update.go, transact.go               Update; Transact
 //	lease.go, lease_queue.go             acquiring, renewing and releasing leases; waiting in order of arrival

@@ -95,7 +95,7 @@ func (g *buildEnv) choosePinnedVersion(ctx context.Context, h *modulePatch, m *l
 	return &moduleCopySource{listedModule: pinned, mod: mod, required: required}, err
 }
 
-// sqlite3VersionFile returns a source file that tells the substitute for go-sqlite3 which version it must imitate.
+// sqlite3VersionFile returns a source file that selects the version of go-sqlite3 that its substitute imitates.
 func sqlite3VersionFile(required string) []byte {
 	return fmt.Appendf(nil, "package sqlite3\n\nconst since1_14_56 = %t\n", isNewerVersion(required, "v1.14.55"))
 }
