@@ -237,9 +237,13 @@ func testMultiRegion(t *testing.T, d *driver) {
 	})
 	c.do("add", "n", 1).returns(1)
 	c.do("put", "k", 3).succeeds()
-	// The proxy could be a load balancer. TypeScript adds an attempt for each further connection that it has opened.
-	refused := slices.Repeat([]string{"id1"}, max(12, len(east.attempts())-2))
-	east.wantAttempts(t, append(refused, "none", "id2 w=1")...)
+	refusals := 12 // the proxy could be a load balancer
+	if d.isTypeScript() {
+		// It adds one for each spare connection: at most those of a discovery, a probe and the search for a detour.
+		east.wantRequests(t, refusals+2, refusals+2+3)
+		refusals = len(east.attempts()) - 2
+	}
+	east.wantAttempts(t, append(slices.Repeat([]string{"id1"}, refusals), "none", "id2 w=1")...)
 	sites[1].wantAttempts(t)
 	sites[2].wantAttempts(t)
 

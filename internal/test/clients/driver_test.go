@@ -157,6 +157,8 @@ func (d *driver) another() *driver { return newDriver(d.t, d.command) }
 
 func (d *driver) isGo() bool { return d.command == nil }
 
+func (d *driver) isTypeScript() bool { return !d.isGo() && d.command[0] == "node" }
+
 func (d *driver) start() {
 	d.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), driverTimeout)
