@@ -112,6 +112,7 @@ func quorumUp(c *Call) { c.QuorumUp = true }
 func lost(c *Call)     { c.LostAt = 1500 * time.Millisecond }
 
 func requireQuorum(c *Call) { c.RequireQuorum = true }
+func committed(c *Call)     { c.Commit = Committed }
 func notCommitted(c *Call)  { c.Commit = NotCommitted }
 
 func history(calls ...call) *History {
@@ -138,6 +139,16 @@ type testCase struct {
 	rule    Rule
 }
 
+// futileDeletion returns a deletion with an idempotency key that finds no key.
+func futileDeletion(session int) call {
+	return send(session, Change{Key: "k", Action: Delete}).id("x").creates()
+}
+
+// absentAfterFutileDeletion returns a history in which a session misses its own write after such a deletion.
+func absentAfterFutileDeletion(options ...func(*Call)) *History {
+	return history(send(0, put("k", put1)), futileDeletion(1).with(options...), read(0, "k", ""))
+}
+
 func readCases() []testCase {
 	return []testCase{
 		{name: "another session may read an old value", history: history(send(0, put("k", put1)), read(1, "k", ""))},
@@ -147,6 +158,13 @@ func readCases() []testCase {
 			history: history(send(0, put("a", put1)), read(1, "a", put1), send(1, put("b", put1)), read(2, "b", put1), read(2, "a", ""))},
 		{name: "a deletion explains an absent key", history: history(send(0, put("k", put1)), send(1, Change{Key: "k", Action: Delete}), read(0, "k", ""))},
 		{name: "an earlier deletion does not", history: history(send(1, Change{Key: "k", Action: Delete}), send(0, put("k", put1)), read(0, "k", "")), rule: ruleStale},
+		{name: "the first copy of a repeated deletion explains an absent key", history: absentAfterFutileDeletion(noQuorum, committed)},
+		{name: "a plain deletion that found nothing does not", history: absentAfterFutileDeletion(noQuorum, notCommitted), rule: ruleStale},
+		{name: "nor does such a command", history: absentAfterFutileDeletion(committed), rule: ruleStale},
+		{name: "a repeated deletion need not have had a first copy", history: history(send(0, put("k", put1)),
+			futileDeletion(1).with(noQuorum, committed), read(2, "k", put1).with(final))},
+		{name: "its first copy cannot delete a later write", rule: ruleStale,
+			history: history(futileDeletion(1).with(noQuorum, committed), send(0, put("k", put1)), read(0, "k", ""))},
 		{name: "a value from the future", history: history(read(0, "k", put1), send(0, put("k", put1))), rule: ruleWritten},
 		{name: "a rejected write is visible", history: history(send(0, put("k", put1)).ends(Rejected), read(1, "k", put1)), rule: ruleRejected},
 		{name: "an unknown write may be visible", history: history(send(0, put("k", put1)).ends(Unknown), read(0, "k", ""), read(0, "k", put1))},

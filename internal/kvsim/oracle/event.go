@@ -48,7 +48,8 @@ type write struct {
 	*Change
 	id    int    // unique among all writes
 	label string // the base or update by which values refer to it, or the element that it removes
-	// deletesAbsentKey marks the deletion of an absent key in a transaction, which may or may not count as a write.
+	// deletesAbsentKey marks the deletion of an absent key that may or may not count as a write: in a transaction, or
+	// in a repeated plain write, whose first copy may have found the key.
 	deletesAbsentKey bool
 	expires          Time   // see Result.Expires
 	removed          bool   // see Result.Removed
@@ -169,7 +170,7 @@ func (a *historyChecker) initEvent(e *event) {
 		}
 		needless := change.Action == Delete && result != nil && !result.Existed
 		onlyReads := change.Action == Verify || change.Action == Touch && result != nil && !result.Existed
-		if e.status != Rejected && !onlyReads && (!needless || len(c.Changes) > 1) {
+		if e.status != Rejected && !onlyReads && (!needless || len(c.Changes) > 1 || c.wasRepeated()) {
 			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
 			w.revision = c.Imported
 			if result != nil {
@@ -284,6 +285,11 @@ func (a *historyChecker) isOlder(first, second *write) bool {
 // The first copy may then have the higher timestamp, although the response covers only the second (§23).
 func (a *historyChecker) mayHaveNewerCopy(w *write) bool {
 	c := &a.Calls[w.result]
-	wasRepeated := c.NoQuorum && c.ID != "" && c.Commit == Committed && !c.Replayed
-	return wasRepeated && max(a.maxClockError(c.Invoked), a.maxClockError(c.Returned)) > time.Millisecond
+	return c.wasRepeated() && max(a.maxClockError(c.Invoked), a.maxClockError(c.Returned)) > time.Millisecond
+}
+
+// wasRepeated reports whether c is a plain write that a coordinator has repeated as a command, and whose response
+// describes only that second copy.
+func (c *Call) wasRepeated() bool {
+	return c.NoQuorum && c.ID != "" && c.Commit == Committed && !c.Replayed
 }
