@@ -152,15 +152,17 @@ func (s *Cluster) ChooseDiskModel(seed netsim.Seed) netsim.DiskModel {
 	return s.Disk
 }
 
-// throttledTime is the additional time to settle for work that low limits make sequential: one import per round trip,
-// or one entry of the configuration log per sync. It equals 50 of the slowest syncs.
+// throttledTime is the additional time to settle for long sequential work: one import per round trip, or one entry of
+// the configuration log per sync. It equals 50 of the slowest syncs.
 const throttledTime = 20 * second
 
 // ChoosePhases returns the phases of a seed. They are those of the scenario, unless low limits meet a backup or the
-// slowest disks.
+// slowest disks, or a lost shard may have to be rebuilt on those disks.
 func (s *Cluster) ChoosePhases(seed netsim.Seed) lab.Phases {
 	p := s.Phases
-	if s.VariesSettings && (s.Restores.Num > 0 || s.ChooseDiskModel(seed).Sync.Max > LongSync) {
+	hasSlowestDisks := s.ChooseDiskModel(seed).Sync.Max > LongSync
+	isThrottled := s.VariesSettings && (s.Restores.Num > 0 || hasSlowestDisks)
+	if isThrottled || s.Tier == Disaster && hasSlowestDisks {
 		p.Settled, p.End = p.Settled+throttledTime, p.End+throttledTime
 	}
 	return p

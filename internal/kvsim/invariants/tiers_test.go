@@ -108,6 +108,24 @@ func TestSafetySkipsRemoval(t *testing.T) {
 	}
 }
 
+// TestShardIsRebuiltOnSlowDisks checks that a cluster settles after it has lost all disks of a shard and half of its
+// voters. That takes dozens of entries of the configuration log, each of which waits for syncs of up to 400 ms.
+func TestShardIsRebuiltOnSlowDisks(t *testing.T) {
+	s := scenarioNamed("disks+listings+wrong-clock+echoes+stops+parts+storm+own-clocks+read-faults+disaster")
+	faults, err := netsim.ParseSchedule(`at 32.7s for 10ms crash n5
+		at 2.5s for 58s loss 1/3 n2..n6 -> n1..n6
+		at 33.2s for 1.1s wipe n4
+		at 33s for 600ms wipe n5
+		at 32.815s for 70ms wipe n6`, s.nodeNames())
+	if err != nil {
+		t.Fatal(err)
+	}
+	result := NewRunner(s).RunWith(27108423883, Options{Plan: []Operation{}, Schedule: faults})
+	if result.Verdict != lab.Holds || result.Ruin != "" {
+		t.Errorf("got %v with the damage %q", result.Failure, result.Ruin)
+	}
+}
+
 // TestStuckClusterNeedsADisaster checks that the operator does not recover a cluster that should have survived.
 func TestStuckClusterNeedsADisaster(t *testing.T) {
 	s := scenarioNamed("standard+disaster")
