@@ -108,8 +108,8 @@ func TestSafetySkipsRemoval(t *testing.T) {
 	}
 }
 
-// TestShardIsRebuiltOnSlowDisks checks that a cluster settles after it has lost all disks of a shard and half of its
-// voters. That takes dozens of entries of the configuration log, each of which waits for syncs of up to 400 ms.
+// TestShardIsRebuiltOnSlowDisks checks that a cluster settles after it has lost half of its voters, and with them
+// a whole shard. That takes dozens of entries of the configuration log, each of which waits for syncs of up to 400 ms.
 func TestShardIsRebuiltOnSlowDisks(t *testing.T) {
 	s := scenarioNamed("disks+listings+wrong-clock+echoes+stops+parts+storm+own-clocks+read-faults+disaster")
 	faults, err := netsim.ParseSchedule(`at 32.7s for 10ms crash n5
@@ -120,7 +120,11 @@ func TestShardIsRebuiltOnSlowDisks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	result := NewRunner(s).RunWith(27108423883, Options{Plan: []Operation{}, Schedule: faults})
+	const seed = 27108423883
+	if s.ChooseDiskModel(seed).Sync.Max <= harness.LongSync {
+		t.Fatal("the seed no longer has the slowest disks")
+	}
+	result := NewRunner(s).RunWith(seed, Options{Plan: []Operation{}, Schedule: faults})
 	if result.Verdict != lab.Holds || result.Ruin != "" {
 		t.Errorf("got %v with the damage %q", result.Failure, result.Ruin)
 	}

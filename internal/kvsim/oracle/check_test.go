@@ -159,6 +159,7 @@ func readCases() []testCase {
 		{name: "a deletion explains an absent key", history: history(send(0, put("k", put1)), send(1, Change{Key: "k", Action: Delete}), read(0, "k", ""))},
 		{name: "an earlier deletion does not", history: history(send(1, Change{Key: "k", Action: Delete}), send(0, put("k", put1)), read(0, "k", "")), rule: ruleStale},
 		{name: "the first copy of a repeated deletion explains an absent key", history: absentAfterFutileDeletion(noQuorum, committed)},
+		{name: "also if the second copy is replayed", history: absentAfterFutileDeletion(noQuorum, committed, replayed)},
 		{name: "a plain deletion that found nothing does not", history: absentAfterFutileDeletion(noQuorum, notCommitted), rule: ruleStale},
 		{name: "nor does such a command", history: absentAfterFutileDeletion(committed), rule: ruleStale},
 		{name: "a repeated deletion need not have had a first copy", history: history(send(0, put("k", put1)),

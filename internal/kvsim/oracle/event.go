@@ -48,8 +48,8 @@ type write struct {
 	*Change
 	id    int    // unique among all writes
 	label string // the base or update by which values refer to it, or the element that it removes
-	// deletesAbsentKey marks the deletion of an absent key that may or may not count as a write: in a transaction, or
-	// in a repeated plain write, whose first copy may have found the key.
+	// deletesAbsentKey marks a deletion that reports an absent key, but may count as a write: it is part of a
+	// transaction, or may have had an earlier copy. It can explain an absent key, but no reader is required to see it.
 	deletesAbsentKey bool
 	expires          Time   // see Result.Expires
 	removed          bool   // see Result.Removed
@@ -170,7 +170,7 @@ func (a *historyChecker) initEvent(e *event) {
 		}
 		needless := change.Action == Delete && result != nil && !result.Existed
 		onlyReads := change.Action == Verify || change.Action == Touch && result != nil && !result.Existed
-		if e.status != Rejected && !onlyReads && (!needless || len(c.Changes) > 1 || c.wasRepeated()) {
+		if e.status != Rejected && !onlyReads && (!needless || len(c.Changes) > 1 || c.mayHaveEarlierCopy()) {
 			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
 			w.revision = c.Imported
 			if result != nil {
@@ -285,11 +285,11 @@ func (a *historyChecker) isOlder(first, second *write) bool {
 // The first copy may then have the higher timestamp, although the response covers only the second (§23).
 func (a *historyChecker) mayHaveNewerCopy(w *write) bool {
 	c := &a.Calls[w.result]
-	return c.wasRepeated() && max(a.maxClockError(c.Invoked), a.maxClockError(c.Returned)) > time.Millisecond
+	return c.mayHaveEarlierCopy() && !c.Replayed && max(a.maxClockError(c.Invoked), a.maxClockError(c.Returned)) > time.Millisecond
 }
 
-// wasRepeated reports whether c is a plain write that a coordinator has repeated as a command, and whose response
-// describes only that second copy.
-func (c *Call) wasRepeated() bool {
-	return c.NoQuorum && c.ID != "" && c.Commit == Committed && !c.Replayed
+// mayHaveEarlierCopy reports whether c is a plain write that a coordinator may have repeated as a command. The response
+// then describes only that command, or replays its record.
+func (c *Call) mayHaveEarlierCopy() bool {
+	return c.NoQuorum && c.ID != "" && c.Commit == Committed
 }
