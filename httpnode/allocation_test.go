@@ -209,6 +209,10 @@ func TestAllocationsOfRoutes(t *testing.T) {
 	skipUnderRace(t)
 	const size, slack = 512 << 10, 128 << 10
 	config := Config{MaxValueSize: size + 1<<10}
+	// Each processor has its own pools and cache of small stacks, and a collection empties them. Refilling them at a
+	// random moment would be charged to a request, so the test uses one processor, and collects only between routes.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	rows, common := routeShapes(size), map[int][]shape{}
 	n := realNode(t, config)
 	for _, route := range n.routes(n.clients) {
@@ -223,6 +227,8 @@ func TestAllocationsOfRoutes(t *testing.T) {
 		}
 		path, _, hasKey := strings.Cut(route.path, "*")
 		isUpload := path == bytesPathPrefix && (route.method == http.MethodPut || route.method == http.MethodPost)
+		runtime.GC()
+		allocated(n, httptest.NewRequest(route.method, path, nil)) // refills the caches
 		_, base := allocated(n, httptest.NewRequest(route.method, path, nil))
 		for i, s := range slices.Concat(common[row.size], row.shapes) {
 			if isUpload && s.body != "" && s.header == nil {
