@@ -38,17 +38,12 @@ BUGS ?=
 HIDDEN := ./cmd/simulate/planted/mutants ./cmd/simulate/planted/mutants/on ./cmd/simulate/planted/scorecard ./cmd/tab/store
 # The module in which the benchmarks depend on etcd and NATS.
 PEERS := internal/tools/bench/peers
-# Optimizing them would take longer than linting and testing that module, which share the compiled packages.
-IN_PEERS := cd $(PEERS) && GOFLAGS="$$GOFLAGS $(foreach tree,go.etcd.io/etcd go.etcd.io/bbolt go.opentelemetry.io go.uber.org/zap \
-	golang.org/x/net google.golang.org/grpc github.com/grpc-ecosystem github.com/nats-io,'-gcflags=$(tree)/...=-N -l -dwarf=false')"
 
 # Extra "go test" flags for "make test".
 TESTFLAGS ?=
-# No program needs cgo. One setting lets all targets share the build cache.
-export CGO_ENABLED ?= 0
-# Builds are faster with less garbage collection and without debug information. Do not add -gcflags for single packages
-# here: each such pattern slows down every go command.
-export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' -gcflags=all=-dwarf=false $(shell go env GOFLAGS)
+# The compiler is faster with less garbage collection. Add no setting that changes its output, so that make and a plain
+# go command can use what the other has compiled.
+export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' $(shell go env GOFLAGS)
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-peers test-with test-releases test-shell test-programs test-found \
@@ -65,7 +60,7 @@ test: ## run the quick tests; TIER=slow or TIER=long adds the more expensive one
 
 test-all: ## run the tests of all tiers, with many more random runs
 	TIER=full go test $(if $(FRESH),-count=1) -timeout 30m -vet=off ./...
-	$(IN_PEERS) TIER=full go test $(if $(FRESH),-count=1) -vet=off
+	TIER=full ./scripts/in-module $(PEERS) go test $(if $(FRESH),-count=1) -vet=off
 	TIER=full ./scripts/test-with adapters
 
 check: lint ## run the linter and the quick and slow tests; do this before a commit
@@ -76,15 +71,15 @@ fmt: $(GOLANGCI) ## format all Go files
 
 lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
 	GOGC=200 $(GOLANGCI) run ./... $(HIDDEN)
-	$(IN_PEERS) GOGC=200 "$(CURDIR)/$(GOLANGCI)" run
-	cd examples/adapters && GOGC=200 "$(CURDIR)/$(GOLANGCI)" run
-	cd deploy/kubetest && GOGC=200 "$(CURDIR)/$(GOLANGCI)" run
+	for module in examples/adapters deploy/kubetest $(PEERS); do \
+		GOGC=200 ./scripts/in-module $$module "$(CURDIR)/$(GOLANGCI)" run || exit; \
+	done
 
 lint-clients: ## lint and type-check the Python, TypeScript and JavaScript code (needs flake8, mypy, tsc and eslint)
 	./scripts/lint-clients
 
 test-peers: ## run the benchmarks briefly with etcd and NATS, which it compiles
-	$(IN_PEERS) go test -vet=off
+	./scripts/in-module $(PEERS) go test -vet=off
 
 test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, digests, pages, clients, openapi, browser, docker, servers, kubernetes, alerts or histories
 	./scripts/test-with $(WHAT)
@@ -171,8 +166,6 @@ cover: ## write a test coverage report to cover.html
 
 clean: ## remove generated files
 	rm -rf bin cover.out cover.html soak.html found
-
-include released.mk
 
 # Most of its linters are not enabled, so optimizing them would only slow down the build.
 $(GOLANGCI):
