@@ -22,9 +22,12 @@ import (
 // standInLabel marks a builder image that these tests created.
 const standInLabel = "sequitur.stand-in"
 
+// noDWARF is the flag that CI adds to those of the Dockerfile. It does not change a stripped program.
+const noDWARF = "-gcflags=all=-dwarf=false"
+
 // provideBuilder makes sure that the builder image exists, pulling it if necessary. If no registry is reachable, it
-// creates a stand-in under the same name from the host's Go toolchain, the modules that kvnode needs, and busybox as
-// the shell.
+// creates a stand-in under the same name from the host's Go toolchain, the modules that kvnode needs, its compiled
+// packages, and busybox as the shell.
 func (e *engine) provideBuilder(name string) error {
 	label, err := command(e.ctx, "docker", "image", "inspect", "--format", `{{index .Config.Labels "`+standInLabel+`"}}`, name)
 	if err == nil && label == "" {
@@ -51,10 +54,10 @@ func (e *engine) provideBuilder(name string) error {
 func (e *engine) importStandIn(name string) error {
 	e.images = append(e.images, name)
 	args := []string{"import"}
-	for _, change := range []string{ // as in the official image, except for the last two
+	for _, change := range []string{ // as in the official image, except for the last three
 		"ENV PATH=/go/bin:/usr/local/go/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
 		"ENV GOPATH=/go", "ENV GOTOOLCHAIN=local", "WORKDIR /go", `CMD ["sh"]`,
-		"ENV GOPROXY=off", "LABEL " + standInLabel + "=yes",
+		"ENV GOPROXY=off", "ENV GOFLAGS=" + noDWARF, "LABEL " + standInLabel + "=yes",
 	} {
 		args = append(args, "--change", change)
 	}
@@ -81,7 +84,7 @@ func (e *engine) importStandIn(name string) error {
 type standIn struct{ tar *tar.Writer }
 
 func (s *standIn) write(e *engine) error {
-	for _, part := range []func(*engine) error{s.system, s.toolchain, s.modules} {
+	for _, part := range []func(*engine) error{s.system, s.toolchain, s.modules, s.buildCache} {
 		if err := part(e); err != nil {
 			return err
 		}
@@ -192,6 +195,41 @@ func (s *standIn) modules(e *engine) error {
 			}
 		}
 	}
+}
+
+// buildCache writes the entries of the build cache that hold kvnode's packages, so that the build only has to link.
+func (s *standIn) buildCache(e *engine) error {
+	list, err := command(e.ctx, "env", "CGO_ENABLED=0", "go", "list", "-trimpath", noDWARF, "-deps", "-export", "-f", "{{.Export}}", "./cmd/kvnode")
+	if err != nil {
+		return err
+	}
+	cache, err := command(e.ctx, "go", "env", "GOCACHE")
+	if err != nil {
+		return err
+	}
+	files := strings.Fields(list)
+	outputs := make(map[string]bool)
+	for _, file := range files {
+		outputs[strings.TrimSuffix(filepath.Base(file), "-d")] = true
+	}
+	// The go command finds an output through the file of its action, which reads "v1 ACTION OUTPUT SIZE TIME".
+	actions, err := filepath.Glob(filepath.Join(cache, "*", "*-a"))
+	if err != nil {
+		return err
+	}
+	for _, file := range actions {
+		text, _ := os.ReadFile(file) // another go command may have trimmed the cache
+		if fields := strings.Fields(string(text)); len(fields) > 2 && outputs[fields[2]] {
+			files = append(files, file)
+		}
+	}
+	for _, file := range files {
+		name := path.Join("root/.cache/go-build", filepath.Base(filepath.Dir(file)), filepath.Base(file))
+		if err := s.file(name, file, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *standIn) file(name, source string, mode fs.FileMode) error {
