@@ -62,7 +62,8 @@ var supportPolicies = []packagePolicy{
 	{packages: "./internal/tools/gosource"},
 	{packages: "./internal/tools/unreached", allow: []string{"./internal/tools/gosource", "./internal/base/words"}},
 	{packages: "./internal/test/transcript"},
-	{packages: "./internal/test/docs", testAllow: []string{"./client/storetest", "./internal/test/transcript"}},
+	{packages: "./internal/test/docs", testAllow: []string{"./client/storetest", "./internal/test/transcript", "./internal/test/tutorial"}},
+	{packages: "./internal/test/tutorial", allow: []string{"./internal/test/transcript"}},
 	{
 		// A test in this package imports both the real node and the simulator, to compare the requests that each
 		// receives.

@@ -1,3 +1,4 @@
+// Package docs checks the links and figures of the documentation, and runs its commands.
 package docs
 
 import (

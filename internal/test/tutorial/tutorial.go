@@ -1,5 +1,6 @@
-// Package docs checks the links in the documentation, and runs its tutorials in temporary modules.
-package docs
+// Package tutorial runs the tutorials of the documentation in temporary modules. Its own tests follow those that do not
+// need the store, so that CI can skip them after a change of the store.
+package tutorial
 
 import (
 	"errors"
@@ -10,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/test/transcript"
 )
 
@@ -22,19 +22,10 @@ var (
 	cache = regexp.MustCompile(`-overlay .*/try-delays/\w+`)
 )
 
-// TestPages follows each tutorial in an empty module, and compares the output with the page. With WRITE=1 it writes
-// the actual output into the page.
-func TestPages(t *testing.T) {
-	tier.Long(t)
-	for _, page := range []struct {
-		name         string
-		runs, failed int // number of commands, and of leading ones that fail
-	}{{"simulator/your-own-machine", 3, 2}, {"simulator/programs", 3, 2}, {"checker/manual", 3, 2}, {"try/tests", 2, 1}} {
-		t.Run(page.name, func(t *testing.T) { runPage(t, "../../../docs/"+page.name+".md", page.runs, page.failed) })
-	}
-}
-
-func runPage(t *testing.T, page string, runs, failed int) {
+// Follow follows a page in an empty module, and compares the output with the page. It must have the given number of go
+// commands, of which the first ones fail. With WRITE=1, Follow writes the actual output into the page.
+func Follow(t *testing.T, page string, runs, failed int) {
+	t.Helper()
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

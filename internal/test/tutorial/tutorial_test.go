@@ -1,7 +1,8 @@
-package docs
+package tutorial
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,6 +11,16 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 	"github.com/sequitur-kv/sequitur/internal/test/transcript"
 )
+
+func TestPages(t *testing.T) {
+	tier.Long(t)
+	for _, page := range []struct {
+		name         string
+		runs, failed int
+	}{{"simulator/programs", 3, 2}, {"checker/manual", 3, 2}, {"try/tests", 2, 1}} {
+		t.Run(page.name, func(t *testing.T) { Follow(t, "../../../docs/"+page.name+".md", page.runs, page.failed) })
+	}
+}
 
 // TestHowTo saves the files of the simulator's how-tos in an empty module, and runs their commands.
 func TestHowTo(t *testing.T) {
@@ -26,7 +37,7 @@ func TestHowTo(t *testing.T) {
 		}
 	}
 	commands := slices.Concat(transcript.Read(t, page), transcript.Read(t, "../../../docs/packages.md"))
-	if !hasNode() {
+	if _, err := exec.LookPath("node"); err != nil {
 		t.Log("Node is not installed, so the WebAssembly command does not run")
 		commands = slices.DeleteFunc(commands, func(c transcript.Command) bool { return strings.Contains(c.Line, "GOARCH=wasm") })
 	}
