@@ -16,9 +16,9 @@ const batchConcurrency = 16
 // PutAll writes several keys concurrently. It is not atomic: each key is a separate write, and readers may see some
 // before others. Use [Store.Write] for a transaction.
 //
-// The returned error joins one [*Error] for each key that failed. Writes that are plain, or that go to a node before
-// release 0.6.0, are sent [WithoutIdempotencyKey], because the cluster would keep all their keys in memory. The option
-// [Committed] reports whether all writes were committed.
+// The returned error joins one [*Error] for each key that failed. Plain writes are sent [WithoutIdempotencyKey],
+// because the cluster would keep all their keys in memory. The option [Committed] reports whether all writes were
+// committed.
 func (s *Store) PutAll(ctx context.Context, values map[string]any, options ...Option) error {
 	var anyPlain atomic.Bool
 	err := forEachKey(slices.Collect(maps.Keys(values)), func(key string) error {

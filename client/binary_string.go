@@ -13,7 +13,7 @@ import (
 
 // Package json replaces each byte of a string that is not valid UTF-8 with U+FFFD. If a whole value is such a string,
 // the client instead writes those bytes as the lone surrogates U+DC80 to U+DCFF, as Python's error handler
-// surrogateescape does. Package json, and so any older Go client, decodes them as U+FFFD.
+// surrogateescape does. Package json decodes them as U+FFFD.
 
 // escapes matches the escapes in a JSON string. Its group is the byte that a lone surrogate stands for.
 var escapes = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\udc([89a-f].)|\\.`)

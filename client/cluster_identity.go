@@ -13,7 +13,7 @@ import (
 )
 
 // clusterHeader names the client's cluster in a request. A node of another cluster rejects the request, and sets the
-// header to "other". Releases up to 0.6.0 ignore it.
+// header to "other".
 const clusterHeader = "Sequitur-Cluster"
 
 var (

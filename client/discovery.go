@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,21 +16,19 @@ import (
 const (
 	maxStatusBytes = 16 << 20 // bounds the response of something that is not a node
 
-	nodesPath  = "/sequitur/nodes"
-	statusPath = "/sequitur/status"
+	nodesPath = "/sequitur/nodes"
 )
 
-// clusterStatus is a node's description of its cluster. Nodes of the first release report Members instead of Nodes, and
-// only to clients with the observe permission.
-type clusterStatus struct {
-	Address string
-	Cluster string
-	Nodes   []clusterMember
-	Members []clusterMember
-	Window  float64 `json:"repeat-window-seconds"` // 0 if the node ignores idempotency keys
+// errUnsupportedNode keeps writes away from a node that would ignore some of their options.
+var errUnsupportedNode = errors.New("its status has no min-release; upgrade it to release 0.7.0 or later")
 
-	// Nodes before 0.6.0 omit these fields.
-	MinRelease  string   `json:"min-release"`
+// clusterStatus is a node's description of its cluster.
+type clusterStatus struct {
+	Address     string
+	Cluster     string
+	Nodes       []clusterMember
+	Window      float64  `json:"repeat-window-seconds"`
+	MinRelease  *string  `json:"min-release"`
 	MultiRegion []string `json:"multi-region-shards"`
 	Restored    bool
 }
@@ -123,7 +120,7 @@ func (s *Store) fetchStatuses(nodes []*node, arrived func(*node, *clusterStatus)
 			begin := time.Now()
 			ctx, cancel := context.WithTimeout(s.ctx, discoveryTimeout)
 			defer cancel()
-			st, err := s.fetchAnyStatus(ctx, n)
+			st, err := s.fetchStatus(ctx, n)
 			found[i] = st
 			s.nodes.recordLatency(n, err == nil, time.Since(begin))
 			if st != nil {
@@ -135,32 +132,23 @@ func (s *Store) fetchStatuses(nodes []*node, arrived func(*node, *clusterStatus)
 	return found
 }
 
-// fetchAnyStatus is like fetchStatus, and also tries the path that the first release has.
-func (s *Store) fetchAnyStatus(ctx context.Context, n *node) (*clusterStatus, error) {
-	st, err := s.fetchStatus(ctx, n, nodesPath)
-	if st == nil && err == nil {
-		return s.fetchStatus(ctx, n, statusPath)
-	}
-	return st, err
-}
-
-// confirmCluster returns an error unless n shows that it belongs to the client's cluster, if that is known. A node that
-// ignores clusterHeader may have rejected a token because the node is foreign, and not the token.
+// confirmCluster returns an error unless n shows that it belongs to the client's cluster, if that is known. If a
+// proxy drops clusterHeader, a node may have rejected a token because the node is foreign, and not the token.
 func (s *Store) confirmCluster(ctx context.Context, n *node) error {
 	if s.identity.current() == "" {
 		return nil
 	}
-	st, err := s.fetchAnyStatus(ctx, n)
+	st, err := s.fetchStatus(ctx, n)
 	if st == nil && err == nil {
 		return errors.New("it does not report its cluster")
 	}
 	return err
 }
 
-// fetchStatus fetches the status of n from path. It returns nil, nil if n responds without a status, and an error if n
-// is unreachable or belongs to another cluster.
-func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clusterStatus, err error) {
-	response, err := s.sendHTTP(ctx, n, http.MethodGet, path, nil, nil)
+// fetchStatus fetches the status of n. It returns nil, nil if n responds without a status, and an error if n is
+// unreachable, unsupported or in another cluster.
+func (s *Store) fetchStatus(ctx context.Context, n *node) (st *clusterStatus, err error) {
+	response, err := s.sendHTTP(ctx, n, http.MethodGet, nodesPath, nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -178,28 +166,22 @@ func (s *Store) fetchStatus(ctx context.Context, n *node, path string) (st *clus
 			st = new(clusterStatus)
 		}
 	}
-	for _, m := range st.Members {
-		if m.Up {
-			st.Nodes = append(st.Nodes, m)
-		}
-	}
 	s.identity.record(n.baseURL, st.identity())
 	if s.identity.isForeign(n.baseURL) {
 		return nil, errOtherCluster
 	}
-	if path == nodesPath && st.Cluster != "" {
-		s.clock.update(cmp.Or(response.Header.Get(timeHeader), "0")) // releases before 0.7.0 send none
+	if st.Address != "" && st.MinRelease == nil {
+		return nil, errUnsupportedNode
+	}
+	if st.Cluster != "" {
+		s.clock.update(response.Header.Get(timeHeader))
 	}
 	s.nodes.markResponsive(n, response.Header)
 	if st.Address != "" {
 		s.nodes.recordOwnAddress(n, st.Address)
 	}
-	if path == nodesPath && response.StatusCode < http.StatusInternalServerError {
-		s.nodes.recordFeatures(n, nodeFeatures{
-			window:     max(0, time.Duration(st.Window*float64(time.Second))),
-			oldRelease: st.Cluster != "" && st.Window == 0,
-			hasStreams: st.MinRelease != "",
-		})
+	if response.StatusCode < http.StatusInternalServerError {
+		s.nodes.recordWindow(n, max(0, time.Duration(st.Window*float64(time.Second))))
 	}
 	if st.Cluster == "" {
 		return nil, nil

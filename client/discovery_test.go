@@ -17,7 +17,7 @@ func (l *lateNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Host == "b:1" && !l.hasStarted.Swap(true) {
 		return nil, syscall.ECONNREFUSED
 	}
-	status := fmt.Sprintf(`{"cluster":"c","address":%q,"nodes":[{"address":"a:1"},{"address":"b:1"}]}`, r.URL.Host)
+	status := fmt.Sprintf(`{"cluster":"c","address":%q,"min-release":"0.7.0","nodes":[{"address":"a:1"},{"address":"b:1"}]}`, r.URL.Host)
 	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(strings.NewReader(status))}, nil
 }
 

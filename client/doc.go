@@ -49,9 +49,9 @@
 // quorum: it can be applied twice if its retry overtakes the replication of the first attempt.
 //
 // A write still fails with [Unknown] if the context or Config.Patience expires first, if there has been no quorum for
-// 10 s, or if it had no idempotency key. A write has none with [WithoutIdempotencyKey], while a node runs a release
-// before 0.4.0, and if it is a plain transaction or a plain change of a counter or set. After Unknown, read the key and
-// decide whether to write again. The read may miss a plain write for as long as the node that accepted it is down.
+// 10 s, or if it had no idempotency key. A write has none with [WithoutIdempotencyKey], and if it is a plain
+// transaction or a plain change of a counter or set. After Unknown, read the key and decide whether to write again. The
+// read may miss a plain write for as long as the node that accepted it is down.
 //
 // [Repeatable] marks a write that is safe to apply twice. [IdempotencyKey] sets your own idempotency key, so that
 // another process can retry the write.
@@ -107,7 +107,7 @@
 //	idempotency_stream.go                generating idempotency keys
 //	idempotency_deadline.go              their deadlines, and releasing their records
 //	upload_time.go                       the extra time that a large value needs on a slow link
-//	node_set.go, discovery.go            the known nodes, their clocks and releases; member discovery
+//	node_set.go, discovery.go            the known nodes and their clocks; member discovery
 //	node_regions.go                      which shards span regions
 //	session.go, token_prune.go           the tokens of a session; pruning redundant tokens
 //	token_merge.go                       merging the remaining tokens on a node

@@ -45,7 +45,7 @@ func (s *scriptedTransport) line(r *http.Request) string {
 	defer s.mu.Unlock()
 	node := r.URL.Hostname()
 	switch r.URL.Path {
-	case "/sequitur/status", "/sequitur/nodes":
+	case "/sequitur/nodes":
 		return "404 {}"
 	case "/readyz", "/healthz":
 		if s.dead[node] && r.URL.Host == s.first {
@@ -67,15 +67,13 @@ func (s *scriptedTransport) line(r *http.Request) string {
 
 // Canned responses.
 const (
-	done              = `200 {"message":"Updated successfully","causal-metadata":"store-one-xy-2"}`
-	busy              = `503 {"error":"Shard is down","code":"unavailable"}`
-	outcomeUnknown    = `503 {"error":"Outcome unknown","code":"unknown"}`
-	tookEffect        = `503 {"error":"The write took effect","code":"took-effect","causal-metadata":"store-one-xy-2"}`
-	invalid           = `400 {"error":"Key is too long","code":"invalid"}`
-	unmet             = `412 {"error":"The condition is not met","code":"not-met","doesExist":true,"value":1}`
-	foreignToken      = `400 {"error":"causal-metadata comes from another store; drop it","code":"drop-metadata"}`
-	oldOutcomeUnknown = `503 {"error":"Outcome unknown"}`
-	oldForeignToken   = `400 {"error":"causal-metadata comes from another store; drop it"}`
+	done           = `200 {"message":"Updated successfully","causal-metadata":"store-one-xy-2"}`
+	busy           = `503 {"error":"Shard is down","code":"unavailable"}`
+	outcomeUnknown = `503 {"error":"Outcome unknown","code":"unknown"}`
+	tookEffect     = `503 {"error":"The write took effect","code":"took-effect","causal-metadata":"store-one-xy-2"}`
+	invalid        = `400 {"error":"Key is too long","code":"invalid"}`
+	unmet          = `412 {"error":"The condition is not met","code":"not-met","doesExist":true,"value":1}`
+	foreignToken   = `400 {"error":"causal-metadata comes from another store; drop it","code":"drop-metadata"}`
 )
 
 // TestWrites gives one write a sequence of responses and checks the result.
@@ -92,7 +90,6 @@ func TestWrites(t *testing.T) {
 		{"made", []string{done}, false, nil, 1, "", 0},
 		{"not made at first", []string{busy, busy, done}, false, nil, 3, "", 50 * time.Millisecond},
 		{"nobody knows", []string{outcomeUnknown, done}, false, nil, 1, client.Unknown, time.Second},
-		{"nobody knows, of the first release", []string{oldOutcomeUnknown, done}, false, nil, 1, client.Unknown, time.Second},
 		{"nobody knows, and it may be repeated", []string{outcomeUnknown, done}, false, []client.Option{client.Repeatable()}, 2, "", time.Second},
 		{"a proxy has no answer", []string{"502 <html>", done}, false, nil, 1, client.Unknown, 3 * time.Second},
 		{"no tag", []string{done}, false, []client.Option{client.IfMatch("\n")}, 0, client.Invalid, 0},
@@ -226,7 +223,7 @@ func TestOtherStores(t *testing.T) {
 	}{
 		{"another store", []string{foreignToken, foreignToken, found}, "store-two-xy-1,store-one-xy-1",
 			[]string{"a store-two-xy-1,store-one-xy-1", "a store-two-xy-1", "a store-one-xy-1", "a store-one-xy-2"}, "store-two-xy-1,store-one-xy-2"},
-		{"another store alone", []string{oldForeignToken, found}, "store-two-xy-1", []string{"a store-two-xy-1", "a", "a store-one-xy-2"}, "store-two-xy-1,store-one-xy-2"},
+		{"another store alone", []string{foreignToken, found}, "store-two-xy-1", []string{"a store-two-xy-1", "a", "a store-one-xy-2"}, "store-two-xy-1,store-one-xy-2"},
 		{"replaced", []string{`200 {"doesExist":true,"value":7,"causal-metadata":"store-two-xy-2"}`, foreignToken, found}, "store-two-xy-1",
 			[]string{"a store-two-xy-1", "a store-two-xy-2", "a"}, "store-one-xy-2"},
 	} {

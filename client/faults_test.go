@@ -202,15 +202,13 @@ func TestAgeOfSlowLoop(t *testing.T) {
 	})
 }
 
-// TestSnapshotOfEarlierRelease takes a snapshot from a node that returns a torn page and does not support heartbeats.
-func TestSnapshotOfEarlierRelease(t *testing.T) {
+// TestSnapshotFromWatch takes a snapshot from a node that returns a torn page.
+func TestSnapshotFromWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
 			switch query := r.URL.Query(); {
 			case r.Header.Get("Accept") == "":
 				return 200, `{"torn":true,"entries":[{"key":"reply"}]}`
-			case query.Has("pulse"):
-				return 400, `{"error":"pulse is no parameter","code":"invalid"}`
 			case query.Get("prefix") == "down":
 				return 503, `{"error":"Shard is down","code":"unavailable"}`
 			}

@@ -76,7 +76,7 @@ func (s *Store) Delete(ctx context.Context, key string, options ...Option) (exis
 }
 
 // Touch makes a key expire after ttl, rounded up to whole seconds, without changing its value. It reports whether the
-// key exists; a missing key stays missing. Touch needs a quorum, and all nodes must run release 0.6.0 or later.
+// key exists; a missing key stays missing. Touch needs a quorum.
 func (s *Store) Touch(ctx context.Context, key string, ttl time.Duration, options ...Option) (exists bool, err error) {
 	w := newSingleKeyWrite(newTouchChange(key, ttl), options)
 	w.asTransaction = true

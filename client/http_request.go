@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"regexp"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -49,7 +48,7 @@ type request struct {
 	repeatable    bool      // applying the write twice is harmless
 	needsQuorum   bool      // the write needs a quorum even without an idempotency key
 	plainByOption bool      // the caller's options select a write that waits for no quorum
-	bulk          bool      // it is one of many, so it has an idempotency key only if the cluster can soon drop that
+	bulk          bool      // it is one of many, so it has an idempotency key only as a command
 	acquires      bool      // it acquires a lease, so releaseAbandoned may retry it after its call
 	idSource      idempotencyKeySource
 	id            string // the idempotency key, if idSource is callerIdempotencyKey
@@ -79,7 +78,7 @@ type nodeResponse struct {
 	Revision Revision // from the header, or of the change that failed
 	Reason   string   `json:"error"`
 	Code     Code
-	Needs    string    // the missing requirement: needsQuorum or needsRelease
+	Needs    string    // the missing requirement, such as needsQuorum
 	Key      listedKey // the key of the change that failed
 	Results  []struct {
 		Existed  bool
@@ -99,11 +98,8 @@ type nodeResponse struct {
 	noQuorum   bool // the node served the read although it has no quorum, so the result may be far behind
 }
 
-// Requirements of a request that a cluster may not meet.
-const (
-	needsQuorum  = "quorum"
-	needsRelease = "release"
-)
+// needsQuorum is the requirement of a request that was rejected for lack of a quorum.
+const needsQuorum = "quorum"
 
 // attemptOutcome is the result of sending a request to one node.
 type attemptOutcome struct {
@@ -116,10 +112,10 @@ type attemptOutcome struct {
 }
 
 // skippedNode returns the outcome for a node that cannot serve r.
-func skippedNode(n *node, r *request, needs, reason string) attemptOutcome {
+func skippedNode(n *node, r *request, reason string) attemptOutcome {
 	return attemptOutcome{
 		node:     n,
-		response: &nodeResponse{Reason: reason, Needs: needs},
+		response: &nodeResponse{Reason: reason},
 		err:      &Error{Code: Unavailable, Key: r.key, Node: n.baseURL, Reason: reason},
 	}
 }
@@ -140,11 +136,6 @@ func (o *attemptOutcome) isTransient() bool {
 // isUnresponsive reports whether a failed attempt got no response from the node itself, although a proxy may have
 // responded.
 func (o *attemptOutcome) isUnresponsive() bool { return o.response == nil || o.response.Reason == "" }
-
-// rejectsQuorumParameter reports whether the node runs a release that does not take quorum=true on such a request.
-func (o *attemptOutcome) rejectsQuorumParameter() bool {
-	return o.err != nil && o.err.Code == Invalid && o.response.status == http.StatusBadRequest && strings.Contains(o.err.Reason, "quorum")
-}
 
 // finalError returns the error of a failed attempt as the caller sees it.
 func (o *attemptOutcome) finalError() *Error {
@@ -182,7 +173,7 @@ func (s *Store) sendHTTP(
 // sendToMember is like send, but a node of another cluster fails like one that is down. It sets clusterHeader unless r
 // has it already.
 func (s *Store) sendToMember(n *node, r *http.Request) (*http.Response, error) {
-	if r.URL.Path != nodesPath && r.URL.Path != statusPath && s.identity.isForeign(n.baseURL) {
+	if r.URL.Path != nodesPath && s.identity.isForeign(n.baseURL) {
 		return nil, errOtherCluster
 	}
 	cluster := r.Header.Get(clusterHeader)
@@ -268,7 +259,7 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 		s.nodes.recordResponse(r.slot, resp.Shard, served, time.Since(begin))
 	}
 	if resp.Needs == needsQuorum && !response.Close && s.ownTransport != nil && s.nodes.isIndirect(n) {
-		s.ownTransport.CloseIdleConnections() // nodes up to 0.6.0 leave the connection open
+		s.ownTransport.CloseIdleConnections() // the node has closed its connection, but a proxy has kept this one open
 	}
 	code := resp.errorCode(r)
 	if code == codeDropMetadata {
@@ -327,19 +318,16 @@ func noResponseError(ctx context.Context, n *node, key string, err error) *Error
 	return failure
 }
 
-// unknownBefore070 matches the errors with which earlier nodes reject the fields and parameters of release 0.7.0.
-var unknownBefore070 = regexp.MustCompile(`^(?:changes\[\d+\]: )?("if-revision"|"previous"|"delimiter") is not a .*`)
-
 // errorReason returns the error message of the response, or a description of its status if it has none.
 func (a *nodeResponse) errorReason() string {
 	if a.Reason == "" {
 		return fmt.Sprintf("unexpected HTTP status %d %s", a.status, http.StatusText(a.status))
 	}
-	return unknownBefore070.ReplaceAllString(a.Reason, "$1 needs release 0.7.0 on every node; complete the upgrade")
+	return a.Reason
 }
 
-// errorCode returns the error code of the response, or "" on success. Proxies and nodes of Sequitur's first release
-// send no code; for their responses it is derived from the HTTP status.
+// errorCode returns the error code of the response, or "" on success. Proxies send no code, so for their responses
+// it is derived from the HTTP status.
 func (a *nodeResponse) errorCode(r *request) Code {
 	switch {
 	case a.status < http.StatusMultipleChoices:
@@ -348,16 +336,10 @@ func (a *nodeResponse) errorCode(r *request) Code {
 		return a.Code
 	case a.status == http.StatusUnauthorized || a.status == http.StatusForbidden:
 		return Denied
-	case a.status == http.StatusNotFound && strings.HasPrefix(a.Reason, "Key does not exist"):
-		return codeNotFound
-	case a.status == http.StatusBadRequest && strings.HasPrefix(a.Reason, "causal-metadata "):
-		return codeDropMetadata
 	case a.status == http.StatusTooManyRequests || a.status == http.StatusRequestTimeout:
 		return Unavailable
 	case a.status < http.StatusInternalServerError:
 		return Invalid
-	case a.Token != "":
-		return TookEffect
 	case r.isWrite() && !a.retryAfter:
 		return Unknown
 	default:

@@ -8,7 +8,6 @@ import (
 
 // A write carries an idempotency key, and the cluster replays the original response to every retry. A write with an
 // unknown outcome can therefore be retried, but only at nodes that have reported how long they keep idempotency keys.
-// Older releases ignore the header.
 
 // idempotencyKeyHeader is deliberately in lower case. With the canonical spelling, Idempotency-Key, net/http would
 // retry the request itself, and hide that an attempt may have been applied.
@@ -21,7 +20,6 @@ const (
 	generatedKeyWindow  = 5 * time.Minute  // how long, at most, nodes keep a key with generatedKeyPrefix
 	singleReplicaWindow = time.Minute      // how long, at most, nodes keep the idempotency key of a write with w=1
 	quorumLossTimeout   = 10 * time.Second // retries stop after this long without a quorum; elections take less
-	mixedVersionPeriod  = 5 * time.Second  // how long writes omit idempotency keys after a node reports an old release
 )
 
 // idempotencyKeySource says whether a write's idempotency key is generated at random, supplied by the caller, or
@@ -52,13 +50,8 @@ type retryState struct {
 
 // generatesKey reports whether the client generates an idempotency key for the write.
 func (c *writeCall) generatesKey() bool {
-	switch r := c.request; {
-	case r.idSource != randomIdempotencyKey:
-		return false
-	case c.consistency == Available && c.quorum == quorumIgnored && r.method == http.MethodPost:
-		return false // the key would make it a command
-	}
-	return c.isUnsupportedByOldNodes() || !c.store.nodes.hasMixedVersions()
+	wouldBecomeCommand := c.consistency == Available && c.quorum == quorumIgnored && c.request.method == http.MethodPost
+	return c.request.idSource == randomIdempotencyKey && !wouldBecomeCommand
 }
 
 // recordUnknownOutcome records an attempt with an unknown outcome and reports whether the write may be retried.
@@ -114,25 +107,17 @@ func (c *writeCall) leaveSharedStream(o *attemptOutcome) bool {
 // address needs to be tried. It reports whether the caller should resend the write to the same address: unchanged if
 // that may lead to another node, and otherwise as a plain write, if that is safe.
 func (c *writeCall) prepareResend(ctx context.Context, o *attemptOutcome) bool {
-	needs := o.needs()
-	if needs == needsQuorum && o.id != "" && c.maybeApplied {
+	if o.id == "" || o.needs() != needsQuorum {
+		return false
+	}
+	if c.maybeApplied {
 		c.missedQuorum = true
 		if c.noQuorumSince.IsZero() {
 			c.noQuorumSince = time.Now()
 		}
 	}
 	switch {
-	case o.sendQuorum && c.prefersCommand() && (needs == needsRelease || o.rejectsQuorumParameter()):
-		c.oldCluster = true
-		return true
-	case o.id == "" || o.err.Code != Unavailable:
-		return false
-	case needs == needsRelease && c.isUnsupportedByOldNodes(): // the idempotency key need not be the reason
-		return false
-	case needs == needsRelease:
-		c.store.nodes.recordMixedVersions()
-		return c.tryDropIdempotencyKey(ctx)
-	case needs != needsQuorum || c.quorum == quorumRequired || c.prefersCommand() || c.fellBack:
+	case o.err.Code != Unavailable, c.quorum == quorumRequired, c.prefersCommand(), c.fellBack:
 		return false
 	case c.request.allowsSingleReplica() && !c.maybeApplied && !o.singleReplica:
 		return true // the response has shown that the shard spans regions

@@ -40,7 +40,7 @@ func TestSharedStream(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := &writeRecorder{statuses: []string{hasStreams}, lines: append([]string{done}, test.lines...)}
+				l := &writeRecorder{statuses: []string{keepsIDs}, lines: append([]string{done}, test.lines...)}
 				store := open(t, client.Config{Nodes: []string{"a"}, Transport: l})
 				wantErr(t, store.Put(t.Context(), "x", 1), nil)
 				time.Sleep(test.pause)

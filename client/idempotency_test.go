@@ -32,19 +32,16 @@ const (
 	reused       = `422 {"error":"The id is that of another write","code":"invalid"}`
 	written      = `200 {"results":[{},{}]}`
 
-	keepsIDs   = `200 {"cluster":"c","repeat-window-seconds":300}`
-	oldRelease = `200 {"cluster":"c"}`
-	hasStreams = `200 {"cluster":"c","repeat-window-seconds":300,"min-release":"0.6.0"}`
-	twoRegions = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"}]}`
+	keepsIDs    = `200 {"cluster":"c","repeat-window-seconds":300}`
+	hidden      = "403 <html>"
+	unsupported = `200 {"address":"a","cluster":"c","repeat-window-seconds":300}`
+	twoRegions  = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"}]}`
 
 	// The same, with the warning of /readyz.
 	regionsApart = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"}],"warning":"No quorum"}`
 
-	// Release 0.5.0 lists only the regions of the nodes.
-	derivedRegions = `200 {"cluster":"c","repeat-window-seconds":300,"nodes":[{"shard-id":"1","region":"e"},{"shard-id":"1","region":"w"}]}`
-	mixedRegions   = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"},{"shard-id":"2"}]}`
-	noQuorumIn1    = `503 {"error":"No quorum","code":"unavailable","needs":"quorum","shard-id":"1"}`
-	noSuchOption   = `400 {"error":"quorum has no meaning here","code":"invalid"}`
+	mixedRegions = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"},{"shard-id":"2"}]}`
+	noQuorumIn1  = `503 {"error":"No quorum","code":"unavailable","needs":"quorum","shard-id":"1"}`
 )
 
 // writeRecorder is a RoundTripper that records writes and responds to each with the next of its lines. The last line
@@ -177,7 +174,6 @@ func TestWriteRetries(t *testing.T) {
 		{"once the doubt is settled", add(repeatable), nil, []string{outcomeUnknown, noQuorum, noQuorum, done}, "id1 0s, id1 0s, id1 50ms, 1s", nil, time.Second},
 
 		{"a write stays in its region", put(), []string{twoRegions}, []string{done}, "id1 w=1 0s", nil, 0},
-		{"also at release 0.5.0", put(), []string{derivedRegions}, []string{done}, "id1 w=1 0s", nil, 0},
 		{"also once its shard is known", put(), []string{mixedRegions}, []string{noQuorumIn1, done}, "id1 0s, id1 w=1 0s", nil, 0},
 		{"an addition there goes to a node with a quorum", add(), []string{twoRegions}, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
 		{"or else falls back at once", add(), []string{regionsApart}, []string{noQuorum, done}, "id1 0s, 0s", nil, 0},
@@ -193,28 +189,23 @@ func TestWriteRetries(t *testing.T) {
 			"id1 quorum=true 0s, id1 …", client.Unavailable, 30 * time.Second},
 		{"RequireQuorum needs no id", put(quorum, client.WithoutIdempotencyKey()), nil, []string{done}, "quorum=true 0s", nil, 0},
 		{"RequireQuorum is kept after a rejection", put(quorum), nil, []string{invalid, done}, "id1 quorum=true 0s", client.Invalid, 0},
-		{"RequireQuorum skips old nodes", put(quorum), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
 
 		{"an own id may be a repetition", put(own), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
 		{"it may be used up", put(own), nil, []string{reused}, "id1 0s", client.Invalid, 0},
-		{"it is not ignored", put(own), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
+		{"it is not ignored", put(own), []string{hidden}, []string{done}, "", client.Unavailable, 30 * time.Second},
 		{"no id", put(noID), nil, []string{"broken", done}, "quorum=true 0s", client.Unknown, 3 * time.Second},
 		{"no id, and a doubt despite a quorum", put(noID), nil, []string{outcomeUnknown, unmet}, "quorum=true 0s, quorum=true if-match 1s", client.Unknown, time.Second},
 		{"no id, and a doubt because it is lost", put(noID), nil, []string{outcomeUnknown, noQuorum, noQuorum, done},
 			"quorum=true 0s, quorum=true if-match 1s, quorum=true if-match 1.05s, 1.05s", nil, 1050 * time.Millisecond},
 		{"no id, and a doubt about a plain write", with(client.Available, put(noID)), nil, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
 		{"no id and no quorum", put(noID), nil, []string{noQuorum, noQuorum, done}, "quorum=true 0s, quorum=true 0s, 0s", nil, 0},
-		{"no id at release 0.4.0", put(noID), nil, []string{noSuchOption, done}, "quorum=true 0s, 0s", nil, 0},
 		{"an addition without one is plain", add(noID), nil, []string{done}, "0s", nil, 0},
-		{"a batch has none", batch, nil, []string{done}, "quorum=true 0s", nil, 0},
-		{"unless the nodes have streams", batch, []string{hasStreams}, []string{outcomeUnknown, done}, "id1 0s, id1 0s", nil, 0},
-		{"a plain batch never has one", with(client.Available, batch), []string{hasStreams}, []string{done}, "0s", nil, 0},
+		{"a batch has one", batch, nil, []string{outcomeUnknown, done}, "id1 0s, id1 0s", nil, 0},
+		{"a plain batch has none", with(client.Available, batch), nil, []string{done}, "0s", nil, 0},
 
-		{"an earlier release", put(), []string{oldRelease}, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
-		{"it gets no addition", add(), []string{oldRelease}, []string{done}, "", client.Unavailable, 30 * time.Second},
-		{"a proxy hides the window", add(), []string{"403 <html>"}, []string{outcomeUnknown, done}, "quorum=true 0s", client.Unknown, time.Second},
-		{"a member is of an earlier release", put(absent), nil, []string{noRelease, done}, "id1 0s, 0s", nil, 0},
-		{"and a repetition meets it", put(absent), nil, []string{outcomeUnknown, noRelease}, "id1 0s, id1 …", client.Unknown, 30 * time.Second},
+		{"a proxy hides the window", add(), []string{hidden}, []string{outcomeUnknown, done}, "quorum=true 0s", client.Unknown, time.Second},
+		{"an unsupported node gets no write", put(), []string{unsupported}, []string{done}, "", client.Unavailable, 30 * time.Second},
+		{"a write that waits for an upgrade keeps its id", put(), nil, []string{noRelease, done}, "id1 0s, id1 0s", nil, 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -239,46 +230,13 @@ func TestWriteRetries(t *testing.T) {
 	}
 }
 
-// TestNoRetryAtOldRelease checks that a write is not retried if the only URL leads to an older release after the
-// first attempt.
-func TestNoRetryAtOldRelease(t *testing.T) {
+// TestNoRetryWithoutWindow checks that a write is not retried if a proxy hides the status after the first attempt.
+func TestNoRetryWithoutWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &writeRecorder{statuses: []string{keepsIDs, oldRelease}, lines: []string{"broken", done}}
+		l := &writeRecorder{statuses: []string{keepsIDs, hidden}, lines: []string{"broken", done}}
 		err := open(t, client.Config{Nodes: []string{"a"}, Transport: l}).Put(t.Context(), "x", 1)
 		if !errors.Is(err, client.Unknown) || len(l.requests) != 1 {
 			t.Errorf("%q: %v", l.requests, err)
-		}
-	})
-}
-
-// TestEarlierMemberIsRemembered checks that writes omit idempotency keys for a few seconds after an old member is
-// reported, and that each write has a different idempotency key.
-func TestEarlierMemberIsRemembered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := &writeRecorder{statuses: []string{keepsIDs}, lines: []string{noRelease, done}}
-		store := open(t, client.Config{Nodes: []string{"a"}, Transport: l, Consistency: client.Available})
-		for range 4 {
-			if err := store.Put(t.Context(), "x", 1); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(3 * time.Second)
-		}
-		if want := []string{"id1 w=1 0s", "0s", "3s", "id2 w=1 6s", "id3 w=1 9s"}; !slices.Equal(l.requests, want) {
-			t.Errorf("%q, want %q", l.requests, want)
-		}
-	})
-}
-
-// TestNewerFeatureKeepsIdempotencyKeys checks that later writes still have idempotency keys after the cluster has
-// rejected a write for a feature of a later release.
-func TestNewerFeatureKeepsIdempotencyKeys(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := &writeRecorder{statuses: []string{keepsIDs}, lines: []string{noRelease, invalid, done}}
-		store := open(t, client.Config{Nodes: []string{"a"}, Transport: l})
-		wantErr(t, store.Put(t.Context(), "x", 1, client.KeepTTL()), client.Invalid)
-		wantErr(t, store.Put(t.Context(), "x", 1), nil)
-		if last := l.requests[len(l.requests)-1]; !strings.HasPrefix(last, "id") {
-			t.Errorf("the last of the requests %q has no idempotency key", l.requests)
 		}
 	})
 }

@@ -19,14 +19,17 @@ const longPollHedgeDelay = 2 * time.Second
 const longPollTimeout = 30 * time.Second
 
 // Acquire is like [Store.TryAcquire], but waits while another client holds the lease or the cluster is unavailable,
-// until ctx ends. Waiters get the lease in order of arrival, except at nodes of release 0.4.0.
+// until ctx ends. Waiters get the lease in order of arrival.
 func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Duration, parts ...Part) (*Lease, error) {
 	if w := newAcquisition(key, holder, ttl, parts); w.err != nil {
 		return nil, w.err
 	}
 	for ticket := ""; ; {
-		ticket = s.awaitTurn(ctx, key, ticket)
-		l, err := s.TryAcquire(ctx, key, holder, ttl, parts...)
+		var l *Lease
+		var err error
+		if ticket, err = s.awaitTurn(ctx, key, ticket); err == nil {
+			l, err = s.TryAcquire(ctx, key, holder, ttl, parts...)
+		}
 		failed, _ := keyOfFailedCondition(err)
 		transient := errors.Is(err, Unavailable) && !isUntrusted(err) ||
 			errors.Is(err, Unknown) && len(parts) == 0 // if the lease was acquired after all, TryAcquire releases it
@@ -43,28 +46,24 @@ func (s *Store) Acquire(ctx context.Context, key string, holder any, ttl time.Du
 }
 
 // awaitTurn waits until the lease at key is free and the caller is first in line, or until ctx ends. It takes and
-// returns the ticket that keeps the caller's place, which is empty at first. It leaves errors for the acquisition to
-// report.
-func (s *Store) awaitTurn(ctx context.Context, key, ticket string) string {
+// returns the ticket that keeps the caller's place, which is empty at first. It fails only if retrying cannot
+// help, and leaves the end of ctx for the acquisition to report.
+func (s *Store) awaitTurn(ctx context.Context, key, ticket string) (string, error) {
 	for pause := policy.MinBackoff; ctx.Err() == nil; {
 		resp, err := s.sendToQueue(ctx, key, "wait", ticket)
 		switch {
 		case err == nil && resp.Ready:
-			return resp.Ticket
+			return resp.Ticket, nil
 		case err == nil && resp.Ticket != "":
 			ticket = resp.Ticket
 			continue
-		case isUntrusted(err):
-			return ticket
-		case !errors.Is(err, Unavailable): // release 0.4.0 has no queue, so poll the key
-			if held, _ := s.Get(WithSession(ctx), key, nil); !held {
-				return ticket
-			}
+		case errors.Is(err, Invalid), errors.Is(err, Denied), isUntrusted(err):
+			return ticket, err
 		}
 		sleepContext(ctx, pause/2+rand.N(pause/2))
 		pause = min(2*pause, policy.MaxBackoff/2)
 	}
-	return ticket
+	return ticket, nil
 }
 
 // leaveQueue lets the next waiter proceed at once.

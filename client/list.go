@@ -19,8 +19,7 @@ const listPath = "/key-value-store-keys"
 // maxPageKeys is the maximum number of keys on a page of a listing.
 const maxPageKeys = 1000
 
-// Range selects the keys of a listing. The zero Range selects all keys in byte order. End and Reverse need nodes of
-// release 0.6.0 or later.
+// Range selects the keys of a listing. The zero Range selects all keys in byte order.
 type Range struct {
 	Prefix  string // only keys that start with Prefix
 	After   string // if set, only keys greater than After

@@ -12,7 +12,7 @@ type Listing struct {
 	Range
 
 	// Delimiter, if set, lists Prefix like a directory. Keys that contain the delimiter after Prefix are replaced by
-	// their child prefix, which ends with the delimiter, and counts as one item. All nodes must run release 0.7.0 or later.
+	// their child prefix, which ends with the delimiter, and counts as one item.
 	Delimiter string
 
 	KeysOnly bool // omit values, expiry times and revisions

@@ -7,15 +7,6 @@ import (
 // recordRegions records which shards span regions, according to the status of a node.
 func (s *nodeSet) recordRegions(st *clusterStatus) {
 	spans := map[string]bool{}
-	regions := map[string]string{}
-	for _, m := range st.Nodes {
-		// Nodes before 0.6.0 do not list these shards, so derive them from the members that are up.
-		if region := regions[m.Shard]; st.MultiRegion == nil && region != "" && m.Region != "" && region != m.Region {
-			spans[m.Shard] = true
-		} else if region == "" {
-			regions[m.Shard] = m.Region
-		}
-	}
 	for _, id := range st.MultiRegion {
 		spans[id] = true
 	}

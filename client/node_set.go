@@ -3,7 +3,6 @@ package client
 import (
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -33,8 +32,8 @@ type node struct {
 	clockKnown  bool          // clockOffset is set
 	dateText    string        // its latest Date header, which changes only once a second
 	date        time.Time     // the same, parsed; zero if it is invalid
-	probed      bool          // it has responded to a status request, so features is set
-	features    nodeFeatures
+	probed      bool          // it has responded to a status request, so window is set
+	window      time.Duration // how long it keeps idempotency keys; 0 if a proxy hides its status
 
 	reconnectedAt time.Time // when its failure last closed the idle connections
 }
@@ -47,13 +46,6 @@ func nodeOf(e *policy.Endpoint) *node {
 	return e.Handle.(*node)
 }
 
-// nodeFeatures describes the release of a node, according to its status.
-type nodeFeatures struct {
-	window     time.Duration // how long it keeps idempotency keys; 0 if it did not report that
-	oldRelease bool          // it predates 0.4.0: its status does not mention idempotency keys
-	hasStreams bool          // it drops the idempotency record of a call when the next call of the keyStream arrives
-}
-
 // nodeSet holds what a client knows about the nodes. Its mutex also guards their fields.
 type nodeSet struct {
 	here          location // of the client
@@ -64,7 +56,6 @@ type nodeSet struct {
 	lastDiscovery time.Time
 	discovering   bool
 	multiRegion   map[string]bool // by shard, whether its replicas span regions; for "", whether all shards do
-	mixedUntil    time.Time       // until then, some member is assumed to predate 0.4.0
 	configErr     string          // why the configured nodes are unusable; "" if they are usable
 }
 
@@ -205,35 +196,19 @@ func (s *nodeSet) isProbedAndResponsive(n *node) bool {
 	return n.probed && n.IsResponsive()
 }
 
-// recordFeatures records the features that the status of n reports.
-func (s *nodeSet) recordFeatures(n *node, features nodeFeatures) {
+// recordWindow records the idempotency window that the status of n reports.
+func (s *nodeSet) recordWindow(n *node, window time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n.probed = true
-	n.features = features
+	n.window = window
 }
 
-// featuresOf returns the features that n has reported.
-func (s *nodeSet) featuresOf(n *node) nodeFeatures {
+// windowOf returns the idempotency window that n has reported, or 0.
+func (s *nodeSet) windowOf(n *node) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return n.features
-}
-
-// recordMixedVersions records that a node rejected an idempotency key because another member runs an older release.
-func (s *nodeSet) recordMixedVersions() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.mixedUntil = time.Now().Add(mixedVersionPeriod)
-}
-
-// hasMixedVersions reports whether the cluster would reject an idempotency key because a member runs an older
-// release.
-func (s *nodeSet) hasMixedVersions() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	isOld := func(e *policy.Endpoint) bool { return nodeOf(e).features.oldRelease && e.IsResponsive() }
-	return time.Now().Before(s.mixedUntil) || slices.ContainsFunc(s.policy.Endpoints, isOld)
+	return n.window
 }
 
 // recordLatency records the duration of a status request to n.

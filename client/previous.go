@@ -9,9 +9,8 @@ import (
 // Previous makes a Put or a Delete decode the value that it replaces, as [Store.Get] does. If the key did not exist,
 // the variable is unchanged. A retry receives the same value.
 //
-// The write needs a quorum and permission to read, and all nodes must run release 0.7.0 or later. If the previous value
-// has more than 4 KiB of JSON, the write fails with [Invalid]. If it cannot be decoded, the error is [TookEffect], and
-// its Value holds the text.
+// The write needs a quorum and permission to read. If the previous value has more than 4 KiB of JSON, the write fails
+// with [Invalid]. If it cannot be decoded, the error is [TookEffect], and its Value holds the text.
 func Previous(into any) Option {
 	return Option{applyKey: func(c *keyChange) {
 		c.previousInto = into

@@ -190,8 +190,8 @@ func (s *Store) readLinearizablyAtNode(ctx context.Context, n *node, r *request,
 	withQuorum := *r
 	withQuorum.path = appendQuery(r.path, quorumParameter)
 	o := s.readAtNode(ctx, n, &withQuorum, tokens)
-	if o.err == nil && !o.response.Committed || o.rejectsQuorumParameter() { // older releases ignore or reject it
-		return skippedNode(n, r, needsRelease, "the node runs a release before 0.6.0, which has no linearizable reads; complete the upgrade")
+	if o.err == nil && !o.response.Committed {
+		return skippedNode(n, r, "no quorum has confirmed the read; check that no proxy drops the parameter quorum")
 	}
 	return o
 }
@@ -323,10 +323,8 @@ func (c *readCall) handleTransientFailure(ctx context.Context, o *attemptOutcome
 	if o.needs() != "" || !c.refused { // a missing quorum is a more useful error than a refused connection
 		c.lastErr = o.err
 	}
-	if o.needs() != needsRelease {
-		c.recordFailure(ctx, o)
-	}
-	if c.quorum == quorumPreferred && (o.needs() == needsRelease || c.route.noQuorumReachable(ctx)) {
+	c.recordFailure(ctx, o)
+	if c.quorum == quorumPreferred && c.route.noQuorumReachable(ctx) {
 		c.quorum = quorumIgnored
 		c.startRound()
 	}

@@ -14,8 +14,6 @@ var preferRevisions = [2]string{"Prefer", "revisions"}
 
 // Revision identifies one write of a key. Unlike a tag, it changes when the same value is written again. Among the
 // commands on one key, a later one has a greater revision, also if the key was deleted in between.
-//
-// Revisions are empty until all nodes run release 0.7.0 or later.
 type Revision string
 
 // Item is an [Entry] with its revision, or a child prefix in a listing with a delimiter.
@@ -60,7 +58,7 @@ func (s *Store) ReadItems(ctx context.Context, keys ...string) (map[string]Item,
 }
 
 // IfRevision makes a write fail with [NotMet] unless the key exists and has the given revision. An empty revision is
-// [Invalid]; use [IfAbsent] for a missing key. All nodes must run release 0.7.0 or later.
+// [Invalid]; use [IfAbsent] for a missing key.
 //
 // It can be combined with another condition. Add [IfMatch] if the key also gets plain writes, since concurrent ones can
 // have the same revision.
@@ -70,7 +68,7 @@ func IfRevision(r Revision) Option {
 		if n, err := strconv.ParseUint(string(r), 10, 64); err != nil || n == 0 {
 			reason := fmt.Sprintf("the revision must be a positive decimal number, got %.100q", r)
 			if r == "" {
-				reason = "the revision must not be empty; keys have revisions once all nodes run release 0.7.0"
+				reason = "the revision must not be empty; use IfAbsent for a missing key"
 			}
 			c.err = &Error{Code: Invalid, Key: c.key, Reason: reason}
 		}

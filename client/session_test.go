@@ -168,7 +168,7 @@ func TestFirstCallWithForeignToken(t *testing.T) {
 	}
 }
 
-// BenchmarkImport imports the session that release 0.4.0 saved after 10,000 concurrent writes.
+// BenchmarkImport imports an unpruned session of 10,000 concurrent writes.
 func BenchmarkImport(b *testing.B) {
 	m, tokens := newTokenIssuer(1), make([]string, 10000)
 	for n := range tokens {

@@ -81,8 +81,7 @@ func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq2[Step, error]
 type WatchConfig struct {
 	Prefix string // watch the keys that start with Prefix
 
-	// Keys, if not nil, lists 1 to 10,000 keys to watch instead of a prefix. The watch then needs only their shards. It
-	// fails with [Invalid] unless all nodes run release 0.7.0 or later.
+	// Keys, if not nil, lists 1 to 10,000 keys to watch instead of a prefix. The watch then needs only their shards.
 	Keys []string
 
 	// Position, if set, resumes an earlier watch of the same prefix or keys: the steps have only the later changes. If

@@ -9,13 +9,12 @@ import (
 	"strings"
 )
 
-// watchPath takes the keys of a watch in the body of a POST. Nodes before 0.7.0 do not have it.
+// watchPath takes the keys of a watch in the body of a POST.
 const watchPath = "/key-value-store-watch"
 
 // watchScope is the prefix or the keys of a watch.
 type watchScope struct {
 	request  request // opens a stream
-	named    bool    // it has keys, and not a prefix
 	checksum uint32  // of the prefix or the keys; the same in all three clients
 	problem  string  // the reason why the scope is invalid, or ""
 }
@@ -44,7 +43,7 @@ func newWatchScope(prefix string, keys []string) watchScope {
 	if len(query) > maxShortQueryBytes {
 		r = request{method: http.MethodPost, path: watchPath, body: encodeKeyList(keys), scope: keys[0]}
 	}
-	return watchScope{request: r, named: true, checksum: hash.Sum32()}
+	return watchScope{request: r, checksum: hash.Sum32()}
 }
 
 // position returns the position after the event with the given ID. It begins with a checksum of the scope and the ID.
@@ -62,12 +61,4 @@ func (s *watchScope) eventID(position string) string {
 		return ""
 	}
 	return id
-}
-
-// needsUpgrade reports whether a response rejects the scope because a node runs a release before 0.7.0.
-func (s *watchScope) needsUpgrade(a *nodeResponse) bool {
-	unknown := slices.ContainsFunc([]string{"Path does not exist", `"key" is not`, "key is given"}, func(text string) bool {
-		return strings.HasPrefix(a.Reason, text)
-	})
-	return s.named && (unknown || a.Needs == needsRelease)
 }

@@ -16,7 +16,6 @@ import (
 const (
 	heartbeatTimeout  = 2500 * time.Millisecond // after the first heartbeat; nodes send one per second
 	firstEventTimeout = 15 * time.Second        // before the first heartbeat, since a node may queue a new watcher
-	oldReleaseTimeout = 40 * time.Second        // for older releases, which send a keepalive every 15 s
 )
 
 // openStream returns a stream from n that has its first event. It gives up if limit ends before that.
@@ -35,19 +34,10 @@ func (w *watchIteration) openStream(ctx, limit context.Context, n *node) (*event
 }
 
 func (w *watchIteration) openInSession(ctx, limit context.Context, n *node) (*eventStream, *Error) {
-	path := w.scope.request.path
-	s, err := w.openPath(ctx, limit, n, appendQuery(path, "pulse=1"), firstEventTimeout)
-	if err != nil && err.Code == Invalid && !w.scope.named { // older releases reject the heartbeat parameter
-		return w.openPath(ctx, limit, n, path, oldReleaseTimeout)
-	}
-	return s, err
-}
-
-func (w *watchIteration) openPath(ctx, limit context.Context, n *node, path string, idleTimeout time.Duration) (*eventStream, *Error) {
-	s := &eventStream{node: n, identity: w.store.identity, body: http.NoBody, idleTimeout: idleTimeout}
+	s := &eventStream{node: n, identity: w.store.identity, body: http.NoBody, idleTimeout: firstEventTimeout}
 	s.ctx, s.abort = context.WithCancelCause(ctx)
 	s.lines = bufio.NewReader(s)
-	s.idleTimer = time.AfterFunc(idleTimeout, func() { s.abort(errUnresponsive) })
+	s.idleTimer = time.AfterFunc(s.idleTimeout, func() { s.abort(errUnresponsive) })
 	healthCtx, cancel := context.WithCancel(s.ctx)
 	supervision := w.store.supervise(healthCtx, policy.Wait{At: &n.Endpoint, Since: time.Now()}, s.abort)
 	s.stopHealthChecks = func() {
@@ -55,14 +45,14 @@ func (w *watchIteration) openPath(ctx, limit context.Context, n *node, path stri
 		cancel()
 	}
 	defer context.AfterFunc(limit, func() { s.abort(context.Cause(limit)) })()
-	if err := w.requestFirstEvent(s, path); err != nil {
+	if err := w.requestFirstEvent(s); err != nil {
 		s.close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (w *watchIteration) requestFirstEvent(s *eventStream, path string) *Error {
+func (w *watchIteration) requestFirstEvent(s *eventStream) *Error {
 	ctx := s.ctx
 	n := s.node
 	seen, failure := w.tokensForHeader(ctx, n)
@@ -76,6 +66,7 @@ func (w *watchIteration) requestFirstEvent(s *eventStream, path string) *Error {
 	if w.lastEventID != "" {
 		headers = append(headers, [2]string{"Last-Event-Id", w.lastEventID})
 	}
+	path := appendQuery(w.scope.request.path, "pulse=1")
 	response, err := w.store.sendHTTP(ctx, n, w.scope.request.method, path, w.scope.request.body, seen, headers...)
 	if err != nil {
 		return noResponseError(ctx, n, "", err)
@@ -87,10 +78,6 @@ func (w *watchIteration) requestFirstEvent(s *eventStream, path string) *Error {
 	}
 	a := &nodeResponse{status: response.StatusCode}
 	_ = json.NewDecoder(io.LimitReader(s, 64<<10)).Decode(a) // on failure, the status serves as the reason
-	if w.applied == 0 && w.scope.needsUpgrade(a) {
-		const reason = "a watch of named keys needs release 0.7.0 on every node; complete the upgrade"
-		return &Error{Code: Invalid, Node: n.baseURL, Reason: reason}
-	}
 	code := a.errorCode(&request{method: http.MethodGet})
 	if code == codeDropMetadata {
 		if err := w.store.confirmCluster(ctx, n); err != nil {
@@ -117,7 +104,7 @@ type watchEvent struct {
 	All, More bool
 	Entries   []listedEntry
 	Token     string   `json:"causal-metadata"`
-	Age       *int64   `json:"age-ms"` // nil if the node runs an older release
+	Age       *int64   `json:"age-ms"` // nil if More is set
 	Elapsed   int64    `json:"elapsed-ms"`
 	NoQuorum  []string `json:"no-quorum"` // the watched shards of which the node sees no quorum
 
@@ -181,10 +168,6 @@ func (s *eventStream) readEvent(e *watchEvent) error {
 				return errForeignResponse
 			}
 			return nil
-		case "":
-			if e.id != "" { // an id without data advances the position; nothing else has changed
-				return nil
-			}
 		}
 	}
 }

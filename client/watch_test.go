@@ -93,7 +93,7 @@ func TestWatchWhileOtherShardIsDown(t *testing.T) {
 	for name, test := range map[string]struct {
 		first   int  // the node at which the watch begins
 		updates int  // writes that it reports before the shard fails
-		token   bool // it is then disconnected, and resumes with a mere token, as the clients of 0.4.0 do
+		token   bool // it is then disconnected, and resumes with a mere token
 		loses   bool // the event of the next write is in flight at the disconnection
 	}{
 		"connected":             {},

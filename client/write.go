@@ -23,10 +23,10 @@ type Result struct {
 	Expires time.Time // zero if the key does not expire
 
 	// Committed reports whether a quorum committed the transaction, and is the same for all of its keys. If it is
-	// false, the transaction is atomic but only as durable as a plain write. Nodes of release 0.4.0 never set it.
+	// false, the transaction is atomic but only as durable as a plain write.
 	Committed bool
 
-	// Removed is the number of distinct elements that Remove found in the set. Nodes of release 0.4.0 never set it.
+	// Removed is the number of distinct elements that Remove found in the set.
 	Removed int
 }
 

@@ -20,11 +20,6 @@ type writeAttempt struct {
 	upload        time.Duration // the time allowed for sending the body, in addition to maxWriteDelay
 }
 
-// isUnsupportedByOldNodes reports whether the write is of a kind that releases before 0.4.0 do not support.
-func (c *writeCall) isUnsupportedByOldNodes() bool {
-	return c.request.method == http.MethodPost || c.requiresQuorumParameter()
-}
-
 // requiresQuorumParameter reports whether the caller has requested a command, with an option or with the setting.
 func (c *writeCall) requiresQuorumParameter() bool {
 	return c.request.requireQuorum || c.consistency == Strong
@@ -36,22 +31,19 @@ func (r *request) allowsSingleReplica() bool {
 	return r.method != http.MethodPost && !r.needsQuorum && r.idSource == randomIdempotencyKey && (r.replicas == "" || r.replicas == localReplicas)
 }
 
-// planAttempt returns the parameters for sending the write to a node with the given features, or else the reason why
-// the node must be skipped.
-func (c *writeCall) planAttempt(node nodeFeatures) (a writeAttempt, skip string) {
+// planAttempt returns the parameters for sending the write to a node with the given idempotency window, or else the
+// reason why the node must be skipped.
+func (c *writeCall) planAttempt(window time.Duration) (a writeAttempt, skip string) {
 	r, asCommand := c.request, c.quorum == quorumRequired || c.prefersCommand()
 	requireID := r.idSource == callerIdempotencyKey || c.maybeApplied && !r.repeatable && !c.probing
-	switch {
-	case node.oldRelease && (requireID || c.isUnsupportedByOldNodes()):
-		return a, "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
-	case node.window == 0 && requireID:
+	if window == 0 && requireID {
 		return a, "the node reports no idempotency window; check that /sequitur/nodes is reachable"
 	}
 	// The retry of a plain write is a command if possible, because only the leader is sure to recognize it.
 	single := !asCommand && r.allowsSingleReplica() && (!c.maybeApplied || c.fellBack)
-	omitID := c.fellBack && !single || r.bulk && !requireID && !(asCommand && node.hasStreams)
-	if node.window > 0 && !omitID && c.id != "" {
-		a.id, a.singleReplica, a.window = c.id, single, node.window
+	omitID := c.fellBack && !single || r.bulk && !requireID && !asCommand
+	if window > 0 && !omitID && c.id != "" {
+		a.id, a.singleReplica, a.window = c.id, single, window
 	}
 	switch a.replicas = r.replicas; {
 	case a.singleReplica:
@@ -65,7 +57,7 @@ func (c *writeCall) planAttempt(node nodeFeatures) (a writeAttempt, skip string)
 	keyImpliesQuorum := a.id != "" && !a.singleReplica
 	a.sendQuorum = c.requiresQuorumParameter() ||
 		keyImpliesQuorum && a.replicas == localReplicas || // with w=local, a generated key does not imply it to the node
-		c.prefersCommand() && a.id == "" && !node.oldRelease
+		c.prefersCommand() && a.id == ""
 	a.probe = c.probing && !c.fellBack
 	a.command = a.probe || a.sendQuorum || keyImpliesQuorum || r.needsQuorum
 	return a, ""

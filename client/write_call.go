@@ -15,7 +15,6 @@ type writeCall struct {
 	retryState
 	resendTo   *node // if set, the next attempt goes there
 	fellBack   bool  // no reachable node had a quorum, so the attempts of this round are plain
-	oldCluster bool  // the cluster's release cannot make the write a command
 	maybePlain bool  // a plain attempt was or may have been applied
 	degraded   bool  // that attempt would have been a command if there had been a quorum
 	leftSlow   bool  // an attempt was abandoned for being slow; see mayLeaveSlowNode
@@ -97,7 +96,7 @@ func (c *writeCall) startRound() {
 
 // prefersCommand reports whether the write needs no quorum, but is currently sent as a command.
 func (c *writeCall) prefersCommand() bool {
-	return c.quorum == quorumPreferred && !c.fellBack && !c.oldCluster && !c.staysInRegion()
+	return c.quorum == quorumPreferred && !c.fellBack && !c.staysInRegion()
 }
 
 // attemptAtNode sends the write to the node n once, and returns the outcome. Only the outcome shows whether the write
@@ -117,16 +116,16 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	}
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	if !s.nodes.isProbedAndResponsive(n) { // learn the clock, release and regions first; the write reuses the connection
+	if !s.nodes.isProbedAndResponsive(n) { // learn the clock, window and regions first; the write reuses the connection
 		began := time.Now()
 		if err := s.awaitStatus(ctx, n, abort); err != nil {
 			return attemptOutcome{node: n, sent: began, err: noResponseError(ctx, n, r.key, err)}
 		}
 	}
 	c.takeStream()
-	attempt, reason := c.planAttempt(s.nodes.featuresOf(n))
+	attempt, reason := c.planAttempt(s.nodes.windowOf(n))
 	if reason != "" {
-		return skippedNode(n, r, "", reason)
+		return skippedNode(n, r, reason)
 	}
 	if err := ctx.Err(); err != nil {
 		return attemptOutcome{node: n, sent: time.Now(), err: noResponseError(ctx, n, r.key, err)}
@@ -175,7 +174,7 @@ func (s *Store) awaitStatus(ctx context.Context, n *node, abort context.CancelCa
 	defer done()
 	wait := policy.Wait{At: &n.Endpoint, Since: time.Now(), Patience: s.nodes.commandPatience()}
 	defer s.supervise(ctx, wait, abort).Stop()
-	_, err := s.fetchStatus(ctx, n, nodesPath)
+	_, err := s.fetchStatus(ctx, n)
 	return err
 }
 
@@ -199,7 +198,7 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	if !c.maybeApplied && (o.response != nil || o.err.Code == Unknown || !c.refused) {
 		c.lastErr = o.err // an error stays Unknown, and a missing quorum is a more useful error than a refused connection
 	}
-	if o.isTransient() && o.needs() != needsRelease { // that concerns the cluster, and not the node
+	if o.isTransient() {
 		c.recordFailure(ctx, o)
 	}
 	if c.leaveSharedStream(o) || c.prepareResend(ctx, o) {
@@ -231,7 +230,7 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 // mayFallBack reports whether the write may continue as a plain write if it finds no quorum. After an unknown outcome
 // that could apply it twice, which is acceptable only if it is repeatable, or is an unconditional Put or Delete.
 func (c *writeCall) mayFallBack() bool {
-	return c.quorum == quorumPreferred && !c.fellBack && !c.oldCluster &&
+	return c.quorum == quorumPreferred && !c.fellBack &&
 		(!c.maybeApplied || c.probing || c.request.repeatable || c.request.allowsSingleReplica() && !c.staysInRegion())
 }
 

@@ -40,7 +40,7 @@ func TTL(after time.Duration) Option { return ttlOption(after, false) }
 func SlidingTTL(after time.Duration) Option { return ttlOption(after, true) }
 
 // KeepTTL makes a Put or an Update keep the expiry time of the key. If the write also has the option [TTL], that applies
-// only if the key has no expiry time. The write needs a quorum, and all nodes must run release 0.6.0 or later.
+// only if the key has no expiry time. The write needs a quorum.
 func KeepTTL() Option { return Option{applyKey: func(c *keyChange) { c.KeepTTL = true }} }
 
 func ttlOption(after time.Duration, refresh bool) Option {
@@ -85,8 +85,6 @@ func WaitForMajority() Option { return writeConcernOption("majority") }
 // WaitForLocalMajority makes a write wait until a majority of the replicas in one region have stored it. That is the
 // region of the node that receives the write, so set [Config].Region. An unconditional Put or Delete does not wait for
 // other regions, unless it is retried or has the option [IdempotencyKey].
-//
-// Nodes of release 0.4.0 do not support this option, and reject the write as [Invalid].
 func WaitForLocalMajority() Option { return writeConcernOption(localReplicas) }
 
 const localReplicas = "local"
@@ -102,8 +100,6 @@ func writeConcernOption(replicas string) Option {
 // RequireQuorum makes a write wait for a quorum to commit it, even if it could otherwise proceed without one. If there
 // is no quorum within [Config].Patience, the write fails with [Unavailable], and nothing is written. In contrast,
 // [WaitForMajority] may apply the write first and then fail with [TookEffect].
-//
-// Nodes of release 0.4.0 do not support this option, and reject the write as [Invalid].
 func RequireQuorum() Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.requireQuorum = true }}
 }

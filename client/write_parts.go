@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -90,18 +89,13 @@ func newTouchChange(key string, ttl time.Duration) keyChange {
 
 func newSetInsertChange(key string, element any) keyChange {
 	c := keyChange{key: key}
-	c.Insert = []json.RawMessage{c.encodeOrRecordError(marshalSetElement, element)}
+	c.Insert = []json.RawMessage{c.encodeOrRecordError(marshalUnescaped, element)}
 	return c
 }
 
 func newSetRemoveChange(key string, element any) keyChange {
 	c := keyChange{key: key}
-	c.Remove = []json.RawMessage{c.encodeOrRecordError(marshalSetElement, element)}
-	// Also remove the element in the encoding that Put uses, which escapes more characters, because a Put may have
-	// created the set. Only release 0.4.0 distinguishes the two.
-	if asPut := c.encodeOrRecordError(json.Marshal, element); !bytes.Equal(asPut, c.Remove[0]) {
-		c.Remove = append(c.Remove, asPut)
-	}
+	c.Remove = []json.RawMessage{c.encodeOrRecordError(marshalUnescaped, element)}
 	return c
 }
 
@@ -124,15 +118,6 @@ func marshalValue(value any) ([]byte, error) {
 		return marshalUnescaped(value)
 	}
 	return marshalLossless(value)
-}
-
-// marshalSetElement encodes a set element with the same string escapes as the Python and TypeScript clients, because
-// release 0.4.0 compares elements by their text.
-func marshalSetElement(element any) ([]byte, error) {
-	text, err := marshalUnescaped(element)
-	// An element that encodes itself may still have escaped U+2028 and U+2029. The first replacement leaves an escaped
-	// backslash as it is, so that its second character is not mistaken for the start of an escape sequence.
-	return []byte(strings.NewReplacer(`\\`, `\\`, `\u2028`, "\u2028", `\u2029`, "\u2029").Replace(string(text))), err
 }
 
 // withOptions returns c with the given per-key options applied.
@@ -176,8 +161,8 @@ func (c *keyChange) isConditional() bool {
 	return c.hasCondition() || c.lease != nil || c.hasBounds() || c.Holder != nil || c.TTL != "" && c.isUpdate()
 }
 
-// needsTransaction reports whether the route for one key cannot express the change, or an older release would ignore a
-// part of it there. In a transaction, all releases reject unknown fields.
+// needsTransaction reports whether the route for one key cannot express the change, or is unsafe for it: a PUT or
+// DELETE ignores a field that the node does not know, whereas a transaction rejects it.
 func (c *keyChange) needsTransaction() bool {
 	return c.lease != nil || c.condition[0] == ifValue || c.revision != "" || c.KeepTTL || c.previousInto != nil
 }

@@ -304,7 +304,7 @@ func TestRawValueKeepsItsText(t *testing.T) {
 	wantValues(ctx, t, store, map[string]string{"one": text, "a": text, "b": text})
 }
 
-func TestElementsAreSpelledAsOtherClientsDo(t *testing.T) {
+func TestElementsAreComparedByValue(t *testing.T) {
 	t.Parallel()
 	store, ctx := storetest.New(t).Client(), t.Context()
 	const element, text = "<R&D>\u2028\u2029\\u2028", `["<R&D>` + "\u2028\u2029" + `\\u2028"]`
@@ -316,37 +316,4 @@ func TestElementsAreSpelledAsOtherClientsDo(t *testing.T) {
 	_, err = store.Write(ctx, client.Remove("listed", element), client.Remove("put", "R&D"))
 	wantErr(t, err, nil)
 	wantValues(ctx, t, store, map[string]string{"one": "[]", "listed": "[]", "put": "[]"})
-}
-
-// withoutReadRoute makes nodes reject a read with its keys in the body, as release 0.5.0 does.
-type withoutReadRoute struct{ http.Transport }
-
-func (w *withoutReadRoute) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.URL.Path == "/key-value-store-read" {
-		r = r.Clone(r.Context())
-		r.URL.Path += "-unknown"
-	}
-	return w.Transport.RoundTrip(r)
-}
-
-func TestReadNamesTheLimitOfItsKeys(t *testing.T) {
-	t.Parallel()
-	nodes, ctx := storetest.New(t), client.WithSession(t.Context())
-	store := open(t, client.Config{Nodes: nodes.Addresses(), Transport: new(withoutReadRoute)})
-	keys := make([]string, 128)
-	for i := range keys {
-		keys[i] = string(rune(0x100+i)) + strings.Repeat("ü", 83) + "key" // 512 bytes in a URL
-	}
-	wantErr(t, store.Put(ctx, keys[0], 1), nil)
-	if read, err := store.Read(ctx, keys[:64]...); err != nil || len(read) != 1 {
-		t.Fatalf("a read at the limit gives %d entries, %v", len(read), err)
-	}
-	wantErr(t, errOf(nodes.Client().Read(ctx, keys...)), nil) // current nodes have no such limit
-	_, errRead := store.Read(ctx, keys[:65]...)
-	_, errTransact := store.Transact(ctx, keys, func(map[string]client.Entry) ([]client.Part, error) { return nil, nil })
-	for _, err := range []error{errRead, errTransact} {
-		if !errors.Is(err, client.Invalid) || !strings.Contains(err.Error(), "32 KiB") {
-			t.Errorf("%v, want the limit to be named", err)
-		}
-	}
 }

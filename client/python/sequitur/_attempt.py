@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import dataclass
 
 from ._nodes import Node, Nodes
@@ -10,7 +9,6 @@ from ._request import Reply, Request
 from ._streams import GENERATED_PREFIX, GENERATED_WINDOW
 
 SINGLE_REPLICA_WINDOW = 60.0  # the longest that the idempotency key of a write with w=1 is kept
-MIXED_VERSION_PERIOD = 5.0  # how long writes omit idempotency keys after an old member was reported
 
 
 @dataclass(frozen=True)
@@ -35,7 +33,6 @@ class WritePlan:
         self.has_id = request.id is not False and not (self._available and request.method == "POST")
         self.falling_back = False  # no quorum is reachable, so attempts are plain
         self.probing = False  # an attempt without an idempotency key may have been applied
-        self._old_cluster = False  # it does not support quorum=true
 
     @property
     def prefers_command(self) -> bool:
@@ -67,8 +64,6 @@ class WritePlan:
             window = min(window, GENERATED_WINDOW)
         if self.probing:
             return Attempt(query, fallback=True) if self.falling_back else Attempt(query, probe=True)
-        if self._may_omit_id(maybe_applied) and (node.old_release or time.monotonic() < self._nodes.mixed_until):
-            return Attempt(query, fallback=prefers_command)
         if self.falling_back or self.may_be_plain and not (prefers_command or maybe_applied):
             if window and self._plain_keeps_id:
                 return Attempt({"w": "1", **query}, min(window, SINGLE_REPLICA_WINDOW), True, self.falling_back)
@@ -76,8 +71,6 @@ class WritePlan:
                 return Attempt(query, fallback=True)
             if self._available and request.method == "POST" and not request.merges:
                 return Attempt({"w": "1", **query})  # otherwise a transaction uses a quorum if there is one
-        if prefers_command and not window and self._old_cluster:
-            return Attempt(query, fallback=True)
         # With w=local, a generated idempotency key does not imply a quorum.
         if self.requires_quorum or (request.replicas == "local" if window else prefers_command):
             query["quorum"] = "true"
@@ -85,21 +78,9 @@ class WritePlan:
 
     def simplify(self, attempt: Attempt, reply: Reply, maybe_applied: bool) -> bool:
         """Report whether a node rejected only what the client added to the write, and should get it again without."""
-        if self.requires_quorum or maybe_applied:
+        if reply.needs != "quorum" or not self.may_be_plain:
             return False
-        if "quorum" in attempt.query and not attempt.window:
-            self._old_cluster = reply.needs == "release" or reply.code == "invalid" and "quorum" in reply.reason.lower()
-            if self._old_cluster:
-                return True
-        if attempt.window and reply.needs == "release" and self._may_omit_id(maybe_applied):
-            self._nodes.mixed_until = time.monotonic() + MIXED_VERSION_PERIOD
-            return True
-        if reply.needs == "quorum" and self.may_be_plain and not (self.prefers_command or self.falling_back):
-            self.falling_back = attempt.window > 0 and not attempt.single_replica or "quorum" in attempt.query
-            return self.falling_back
-        return False
-
-    def _may_omit_id(self, maybe_applied: bool) -> bool:
-        """Report whether the write can do without its idempotency key, for members before release 0.4.0."""
-        request = self._request
-        return request.method != "POST" and not (maybe_applied or self.requires_quorum or isinstance(request.id, str))
+        if maybe_applied or self.prefers_command or self.falling_back:
+            return False
+        self.falling_back = attempt.window > 0 and not attempt.single_replica or "quorum" in attempt.query
+        return self.falling_back

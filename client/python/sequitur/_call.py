@@ -19,7 +19,7 @@ from ._http import NETWORK_ERRORS, NotSent, WaitCheck
 from ._idempotency import ID_REUSED, RetryState
 from ._nodes import Impatient, Node, Nodes
 from ._policy import RESPONSIVE, Failure, Goal, Wait
-from ._request import Reply, Request, checked_strong, read_reply
+from ._request import Reply, Request, read_reply
 from ._router import Router
 from ._session import MAX_DISPLACED, Session
 from ._token import CLUSTER_PREFIX_LEN, TOKEN_HEADER
@@ -28,8 +28,7 @@ READ_PATIENCE = 0.5  # seconds that a read waits for its first node; doubles aft
 LONG_POLL_PATIENCE = 2.0  # the same for a long poll, which a node holds for about a second
 FINAL_STATUSES = (409, 412, ID_REUSED)  # the result of a write; other statuses concern only one attempt
 QUORUM_SEARCH_TIME = 1.0  # seconds that a read spends on other nodes after a response from one without a quorum
-NO_ROUTE_STATUSES = (403, 404, 405)  # how release 0.5.0, or a proxy in front of it, rejects an unknown path
-MAX_URL = 32 << 10  # bytes; a node needs the rest of its limit for the headers
+NOT_CONFIRMED = "no quorum has confirmed the read; check that no proxy drops the parameter quorum"
 
 
 class Call:
@@ -148,8 +147,7 @@ class Call:
                 return node, reply
             untrusted &= isinstance(reply.cause, ssl.SSLCertVerificationError)
             route.may_fall_back = self._can_fall_back()
-            too_old = self._strong_read and reply.needs == "release"
-            if route.may_fall_back and (too_old or route.no_quorum_reachable(self._remaining())):
+            if route.may_fall_back and route.no_quorum_reachable(self._remaining()):
                 self._fall_back()
         retry.end_round()
         if untrusted or retry.should_give_up():  # retrying cannot help
@@ -174,7 +172,7 @@ class Call:
             raise
         self._slow_attempts += isinstance(reply.cause, Impatient)
         if reply.needs == "quorum" and node.indirect:
-            self._nodes.transport.close(node.base)  # nodes up to 0.6.0 leave the connection open
+            self._nodes.transport.close(node.base)  # other connections may lead to the same node
         if failure := self._failure_of(reply):
             self._route.record_failure(node, failure, began)
         elif not (self._request.long_poll or reply.needs):
@@ -184,7 +182,7 @@ class Call:
     def _failure_of(self, reply: Reply) -> Failure | None:
         if reply.needs == "quorum" or reply.no_quorum and self._request.consistency != "available":
             return "no-quorum"
-        if reply.code not in ("unavailable", "unknown") or reply.needs == "release":
+        if reply.code not in ("unavailable", "unknown"):
             return None
         if reply.fields:
             return "rejected"
@@ -374,10 +372,9 @@ class Call:
                 return self._send(node, request, seen)
         if (shard := reply.fields.get("shard-id")) and request.key and not request.other_keys:
             self._nodes.record_shard(request.key, shard)
-        if request.as_get and reply.status in NO_ROUTE_STATUSES:
-            if reply.status != 403 or len(request.as_get.path) <= MAX_URL:  # otherwise the GET would hide a denial
-                return self._send(node, request.as_get, seen)
-        return checked_strong(reply) if self._strong_read else reply
+        if self._strong_read and reply.succeeded and not reply.fields.get("committed"):
+            return Reply("unavailable", NOT_CONFIRMED)
+        return reply
 
     def _wait_check(self, node: Node, request: Request) -> WaitCheck:
         policy = self._nodes.policy

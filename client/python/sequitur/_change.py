@@ -72,9 +72,9 @@ class Result(Extras):
     tag: str = ""
     expires: datetime | None = None
     committed: bool | None = None
-    """Whether a quorum committed the transaction. None if the node runs release 0.4.0."""
+    """Whether a quorum committed the transaction."""
     removed: int | None = None
-    """How many distinct elements of remove were in the set. None if the node runs release 0.4.0."""
+    """How many distinct elements of remove were in the set, or None if the change has no remove."""
 
     @property
     def previous(self) -> Any:
@@ -132,7 +132,7 @@ def _revision_of(change: Change) -> str | None:
     if revision is None or isinstance(revision, str) and re.fullmatch("0*[1-9][0-9]*", revision):
         return revision
     if revision == "":
-        raise Invalid("if_revision must not be empty; keys have revisions once all nodes run release 0.7.0", change.key)
+        raise Invalid("if_revision must not be empty; use if_absent for a missing key", change.key)
     raise Invalid(f"if_revision must be a string with a positive decimal number, got {revision!r:.100}", change.key)
 
 

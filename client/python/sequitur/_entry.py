@@ -21,7 +21,7 @@ class Entry(Extras):
     value: Any
     expires: datetime | None = None
     tag: str = ""
-    """The ETag of the value, for if_match. Release 0.4.0 sends it only to get_entry."""
+    """The ETag of the value, for if_match. It may be empty if a proxy drops headers."""
 
 
 @dataclass(frozen=True)

@@ -12,7 +12,7 @@ class Extras:
 
     @property
     def revision(self) -> str:
-        """Identifies the key's last write, for if_revision. It is empty until all nodes run release 0.7.0."""
+        """Identifies the key's last write, for if_revision."""
         return getattr(self, "_revision", "")
 
     def __getstate__(self) -> dict[str, Any]:

@@ -72,8 +72,6 @@ class RetryState:
     def skip_reason(self, node: Node) -> str:
         """Return why the write must not be sent to node, or "" if it may be."""
         id_required = self.maybe_applied or isinstance(self._request.id, str)  # the cluster may already know it
-        if node.old_release and (id_required or self._request.method == "POST" or self.plan.requires_quorum):
-            return "the node runs a release before 0.4.0, which does not support this write; upgrade the node"
         if id_required and not (self._id and node.window or self.plan.probing):
             return "the node reports no idempotency window; check that /sequitur/nodes is reachable"
         return ""

@@ -8,7 +8,7 @@ from typing import Literal, NamedTuple
 from ._token import CLUSTER_PREFIX_LEN, HEADER
 
 CLUSTER_HEADER = "Sequitur-Cluster"
-"""Names the client's cluster. Other clusters reject the request with the value "other", except up to release 0.6.0."""
+"""Names the client's cluster. Other clusters reject the request with the value "other"."""
 
 OTHER_CLUSTER = "its address leads to another cluster"
 FOREIGN_RESPONSE = "another cluster has served the request"

@@ -10,7 +10,7 @@ from contextvars import Context
 
 from ._call import Call
 from ._cancel import sleep
-from ._errors import Denied, Error, Invalid, NotMet, OutcomeUnknown, Unavailable
+from ._errors import Error, NotMet, OutcomeUnknown, Unavailable
 from ._escape import path_of
 from ._json import encode
 from ._lease import Lease
@@ -19,7 +19,6 @@ from ._policy import MAX_BACKOFF, MIN_BACKOFF
 from ._request import Reply, Request
 from ._session import Session
 
-POLL_INTERVAL = 0.1  # seconds between reads of a held lease, if the node has no queue
 WAIT_TIMEOUT = 30.0  # replaces the client's timeout, which may be too short to reach a second node
 LEAVE_TIMEOUT = 0.25  # a waiter that fails to leave is soon skipped anyway
 
@@ -72,14 +71,9 @@ class LeaseWaiter:
 
     def _poll(self) -> bool:
         """Wait for up to a second, and return whether it is the caller's turn."""
-        try:
-            fields = self._send("wait", min(WAIT_TIMEOUT, self._remaining())).fields
-            self._ticket = fields["ticket"]
-            return bool(fields["ready"])
-        except (Invalid, Denied):  # release 0.4.0 has no queue; the next request reports any other cause
-            if held := self._call(Request("GET", self._path, self._key), self._timeout).entry(self._key):
-                sleep(POLL_INTERVAL)
-            return not held
+        fields = self._send("wait", min(WAIT_TIMEOUT, self._remaining())).fields
+        self._ticket = fields["ticket"]
+        return bool(fields["ready"])
 
     def _send(self, action: str, timeout: float) -> Reply:
         body = encode(self._key, {action: self._ticket})

@@ -20,11 +20,10 @@ def read_request(keys: list[str]) -> Request:
     if "" in keys:
         raise Invalid("the keys must not include an empty key")
     query = "&".join("key=" + escape(key) for key in keys)
-    get = Request("GET", f"{LIST_PATH}?{query}", headers=PREFER_METADATA, scope=keys[0])
     if len(query) <= MAX_QUERY:
-        return get
+        return Request("GET", f"{LIST_PATH}?{query}", headers=PREFER_METADATA, scope=keys[0])
     body = encode(keys[0], {"keys": [listed(key) for key in keys]})
-    return Request("POST", READ_PATH, body=body, headers=PREFER_METADATA, scope=keys[0], as_get=get)
+    return Request("POST", READ_PATH, body=body, headers=PREFER_METADATA, scope=keys[0], reads=True)
 
 
 def list_pages(

@@ -49,7 +49,6 @@ class Node(Endpoint):
         self.configured = configured
         self.lagged_at = -math.inf  # when it last said that it lags
         self.window: float | None = None  # how long it keeps idempotency keys; 0: not reported; None: not yet requested
-        self.old_release = False  # it runs a release before 0.4.0
         self.clock_offset: float | None = None  # at most its time minus time.monotonic(); Date has whole seconds
 
 
@@ -87,7 +86,6 @@ class Nodes:
         self.policy = policy
         self.threads = ProcessLocal(lambda: Threads(policy))
         self.cluster_prefix = ""  # the common prefix of the cluster's tokens, once known
-        self.mixed_until = -math.inf  # until then, some member is assumed not to support idempotency keys
         self._discover, self._zone, self._region = discover, zone, region
         self._owners: dict[str, str] = {}
         self._regions = Regions()
@@ -163,7 +161,7 @@ class Nodes:
     def confirm_cluster(self, node: Node, timeout: float) -> None:
         """Raise NotSent unless a node shows that it belongs to the client's cluster, if that is known.
 
-        A node that ignores CLUSTER_HEADER may have rejected a token because the node is foreign, and not the token.
+        If a proxy drops CLUSTER_HEADER, a node may have rejected a token because the node is foreign, not the token.
         """
         try:
             confirmed = not self.identity.cluster or self.await_status(node, timeout).get("cluster")
@@ -193,13 +191,14 @@ class Nodes:
             self.identity.record(node.base, report)
         if self.identity.is_foreign(node.base):
             raise NotSent(OTHER_CLUSTER)
+        if report.address and "min-release" not in status:  # it would ignore some options of a write
+            raise NotSent("its status has no min-release; upgrade it to release 0.7.0 or later")
         if status.get("cluster"):
-            self.clock.update(response.getheader(TIME_HEADER, "0"))  # releases before 0.7.0 send none
+            self.clock.update(response.getheader(TIME_HEADER, ""))
             self._regions.record(status)
         if report.address:
             node.indirect = node.base.partition("://")[2] != report.address
         if "address" in status or node.window is None and response.status < 500:
-            node.old_release = "cluster" in status and not status.get("repeat-window-seconds")
             node.window = status.get("repeat-window-seconds", 0)
         return status
 

@@ -12,15 +12,9 @@ class Regions:
 
     def record(self, status: dict[str, Any]) -> None:
         """Record a node's response to /sequitur/nodes."""
-        placed = {(m["shard-id"], m.get("region", "")) for m in status.get("nodes", ()) if m.get("shard-id")}
-        if not placed:
-            return
-        if (reported := status.get("multi-region-shards")) is not None:
-            self._multi_region = frozenset(reported)
-        else:  # release 0.5.0 lists only the members that are up, so remember what it listed before a partition
-            shards = [shard for shard, region in placed if region]
-            self._multi_region |= {shard for shard in shards if shards.count(shard) > 1}
-        self._shards = frozenset(shard for shard, _ in placed)
+        if shards := frozenset(m["shard-id"] for m in status.get("nodes", ()) if m.get("shard-id")):
+            self._multi_region = frozenset(status.get("multi-region-shards") or ())
+            self._shards = shards
 
     def spans_several(self, shard: str) -> bool:
         """Report whether a shard has replicas in several regions or, if shard is empty, whether all shards do."""

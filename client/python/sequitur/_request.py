@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-import re
 from dataclasses import dataclass, field
 from http.client import HTTPResponse
 from typing import Any
@@ -13,9 +12,6 @@ from ._deadlines import TIME_HEADER
 from ._entry import Entry, entry_of, key_of
 from ._errors import BY_CODE, Error, Invalid, NotMet
 from ._json import decode
-
-# How a node before release 0.7.0 rejects the fields and parameters of that release.
-UNKNOWN_BEFORE_070 = re.compile(r'^(?:changes\[\d+\]: )?("if-revision"|"previous"|"delimiter") is not a .*')
 
 
 @dataclass
@@ -31,7 +27,7 @@ class Request:
     quorum: bool = False  # send quorum=true
     scope: str = ""  # if key is empty: a key or prefix that the request needs permission for
     long_poll: bool = False  # it waits for a lease, and writes nothing
-    as_get: Request | None = None  # it is a read, and this is its equivalent for release 0.5.0
+    reads: bool = False  # it is a read, although it is a POST
     other_keys: tuple[str, ...] = ()  # the keys of a transaction after the first
     counters: tuple[str, ...] = ()  # the keys that a transaction adds to
     merges: bool = False  # it changes a counter or a set
@@ -45,7 +41,7 @@ class Request:
 
     @property
     def writes(self) -> bool:
-        return self.method != "GET" and not (self.long_poll or self.as_get)
+        return self.method != "GET" and not (self.long_poll or self.reads)
 
 
 @dataclass
@@ -64,7 +60,7 @@ class Reply:
 
     @property
     def needs(self) -> str:
-        """What the node lacks to serve the request: "quorum", "release" or ""."""
+        """What the node lacks to serve the request, such as "quorum", or ""."""
         return str(self.fields.get("needs", ""))
 
     @property
@@ -77,21 +73,11 @@ class Reply:
 
     def error(self, key: str, node: str) -> Error:
         key = key_of(self.fields.get("key", key))
-        reason = UNKNOWN_BEFORE_070.sub(r"\1 needs release 0.7.0 on every node; complete the upgrade", str(self.reason))
-        error = BY_CODE.get(self.code, Invalid)(reason, key, node)
+        error = BY_CODE.get(self.code, Invalid)(str(self.reason), key, node)
         error.__cause__ = self.cause
         if isinstance(error, NotMet):
             error.current = self.entry(key)
         return error
-
-
-def checked_strong(reply: Reply) -> Reply:
-    """Return the reply to a strong read, or a rejection if the node's release ignores or rejects the option."""
-    ignored = reply.succeeded and not reply.fields.get("committed")
-    if ignored or reply.code == "invalid" and reply.reason.startswith('"quorum"'):
-        reason = "a strong read needs release 0.6.0 on every node; complete the upgrade"
-        return Reply("unavailable", reason, {"needs": "release"})
-    return reply
 
 
 def read_reply(response: HTTPResponse, writes: bool) -> Reply:

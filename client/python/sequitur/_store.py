@@ -62,8 +62,7 @@ class Store:
     response. With id=False, a write whose response is lost is never retried.
 
     A write with quorum=True must be committed by a quorum, even if it could otherwise proceed without
-    one. If there is none until the timeout, it raises Unavailable, and nothing is written. Nodes of
-    release 0.4.0 reject such a write as Invalid.
+    one. If there is none until the timeout, it raises Unavailable, and nothing is written.
 
     A client may be used in a forked process. Its leases stay with the parent, and its watches start over.
     """
@@ -146,7 +145,7 @@ class Store:
         given revision. Use write to get the new revision, or the previous value.
         """
         store = self._with(consistency)
-        if keep_ttl or if_revision is not None:  # older releases ignore these in a PUT, but not in a transaction
+        if keep_ttl or if_revision is not None:  # unlike a PUT, a transaction rejects fields that a node lacks
             change = Change(
                 key, value, ttl, if_absent=if_absent, if_match=if_match, keep_ttl=keep_ttl, if_revision=if_revision)
             return store.write([change], replicas=replicas, id=id, quorum=quorum)[0].tag
@@ -172,7 +171,7 @@ class Store:
         self, key: str, default: Any = None, *, if_match: str | None = None, if_revision: str | None = None,
         replicas: Replicas | None = None, id: str | bool = True, consistency: Consistency | None = None,
     ) -> Any:
-        """Delete a key and return its value, or default if it did not exist. This needs a quorum, and release 0.7.0.
+        """Delete a key and return its value, or default if it did not exist. This needs a quorum.
 
         Only one of several concurrent calls gets the value. If it has more than 4 KiB of JSON, Invalid is raised,
         and the key remains. The options are the same as for put.
@@ -250,11 +249,10 @@ class Store:
         self, key: str, element: Any, *, ttl: float | None = None, refresh: bool = False,
         replicas: Replicas | None = None, id: str | bool = True, quorum: bool = False,
         consistency: Consistency | None = None,
-    ) -> bool | None:
-        """Remove an element from a set, and return whether it was there, or None if the node runs release 0.4.0."""
+    ) -> bool:
+        """Remove an element from a set, and return whether it was there."""
         change = Change(key, remove=[element], ttl=ttl, refresh=refresh)
-        removed = self._with(consistency).write([change], replicas=replicas, id=id, quorum=quorum)[0].removed
-        return None if removed is None else removed > 0
+        return bool(self._with(consistency).write([change], replicas=replicas, id=id, quorum=quorum)[0].removed)
 
     def try_acquire(
         self, key: str, holder: Any, *, ttl: float, changes: Iterable[Change] = (),
@@ -311,7 +309,7 @@ class Store:
         self, prefix: str = "", *, delimiter: str = "/", after: str | None = None, end: str | None = None,
         limit: int | None = None, reverse: bool = False, consistency: Consistency | None = None,
     ) -> Iterator[Entry | str]:
-        """Like entries, but list the prefix like a directory. This needs release 0.7.0.
+        """Like entries, but list the prefix like a directory.
 
         Keys that contain the delimiter after the prefix are replaced by their child prefix, a str that ends with the
         delimiter, and counts as one item.
@@ -353,7 +351,7 @@ class Store:
     ) -> Watch:
         """Watch a prefix, or up to 10,000 keys: yield all entries first, then each change.
 
-        Each step is added to the session. A watch of keys needs only their shards, and release 0.7.0 on all nodes.
+        Each step is added to the session. A watch of keys needs only their shards.
 
         position resumes an earlier watch of the same prefix or keys: the steps have only the later changes. If it is
         too old, damaged or from another watch, the first step has all entries instead.

@@ -100,7 +100,7 @@ def _read(store: Store, keys: list[str]) -> tuple[dict[str, Entry], dict[str, st
 
 
 def _tag_of(store: Store, entry: Entry) -> str:
-    """Return the tag of an entry. Release 0.4.0 sends it only for a read of a single key."""
+    """Return the tag of an entry. If the response had none, as when a proxy drops Prefer, read the key alone."""
     if entry.tag:
         return entry.tag
     current = store.get_entry(entry.key)

@@ -33,7 +33,6 @@ DRIFT = 0.001  # an upper bound on the relative difference between clock rates
 SEARCH_TIME = 1.0  # seconds for which a watch at a node without a quorum searches for a better one
 MIN_SEARCH_PAUSE = 2.0  # seconds before the next search; it doubles each time
 MAX_SEARCH_PAUSE = 60.0
-NEEDS_UPGRADE = "a watch of named keys needs release 0.7.0 on every node; complete the upgrade"
 
 
 @dataclass
@@ -244,8 +243,6 @@ class Watch:
             end = Reply("unavailable", str(error), cause=error.__cause__ or error)
         except ValueError as error:
             end = Reply("unavailable", f"the watch stream is not from a Sequitur node: {error}")
-        if self._as_of == -math.inf and self._scope.needs_upgrade(end):
-            end = Reply("invalid", NEEDS_UPGRADE)
         yield end
 
     def _request(self, node: Node, tokens: list[str], timeout: float) -> Generator[_Event, None, Reply]:

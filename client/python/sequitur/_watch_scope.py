@@ -8,14 +8,13 @@ from dataclasses import replace
 from ._errors import Invalid
 from ._escape import LIST_PATH, escape
 from ._listing import read_request
-from ._request import Reply, Request
+from ._request import Request
 
 WATCH_PATH = "/key-value-store-watch"
 
 
 class WatchScope:
     def __init__(self, prefix: str, keys: list[str] | None = None) -> None:
-        self._named = keys is not None
         if not all(isinstance(text, str) for text in [prefix, *(keys or [])]):
             raise Invalid("the prefix and each key must be a string; pass a list of keys as keys=")
         if keys is None:
@@ -41,11 +40,6 @@ class WatchScope:
             raise Invalid(f"position must be a string, got {type(position).__name__}")
         event_id = position.partition(".")[2]
         return event_id if self.position(event_id) == position else ""
-
-    def needs_upgrade(self, reply: Reply) -> bool:
-        """Report whether a reply rejects the scope because a node runs a release before 0.7.0."""
-        unknown = reply.reason.startswith(("Path does not exist", '"key" is not', "key is given"))
-        return self._named and (unknown or reply.needs == "release")
 
 
 def _bytes_of(key: str) -> bytes:

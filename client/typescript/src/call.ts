@@ -115,9 +115,7 @@ class Call {
       if (!reply) continue;
       if (await this.#isFinal(node, reply)) return this.#accept(await this.#findFresher(reply));
       route.mayFallBack = this.#mayFallBack();
-      if (!route.mayFallBack) continue;
-      const tooOld = this.#linearizable && reply.fields?.needs === "release";
-      if (tooOld || await route.noQuorumReachable((this.deadline - now()) / 2)) return this.#fallBack();
+      if (route.mayFallBack && await route.noQuorumReachable((this.deadline - now()) / 2)) return this.#fallBack();
     }
     return undefined;
   }
@@ -228,7 +226,7 @@ class Call {
     let reply = await this.#send(node);
     while (this.#retry.leaveSharedStream(reply) || this.#shouldRepeat(node, reply)) reply = await this.#send(node);
     if (reply.fields?.needs === "quorum" && await this.#takeDetour(node)) return undefined;
-    return this.#retry.retryWithLess(node, reply) ? this.#send(node) : reply;
+    return this.#retry.retryWithoutId(reply) ? this.#send(node) : reply;
   }
 
   async #send(node: Node): Promise<Reply> {
@@ -248,7 +246,7 @@ class Call {
 
   #failureOf({ code, fields, noQuorum, cause }: Reply): Failure | undefined {
     if (fields?.needs === "quorum" || (noQuorum && this.request.consistency !== "available")) return "no-quorum";
-    if ((code !== "unavailable" && code !== "unknown") || fields?.needs === "release") return undefined;
+    if (code !== "unavailable" && code !== "unknown") return undefined;
     if (fields) return "rejected";
     if (!this.#attempts.signal.aborted) return cause instanceof Impatient ? "unanswered" : "unreachable";
     return this.request.longPoll ? undefined : "unanswered"; // the end of a wait is not the node's fault
@@ -282,7 +280,7 @@ class Call {
     if (code === "took-effect" || FINAL_STATUSES.includes(status)) throw error;
     this.#recordError(error, reply);
     if (code !== "unavailable" && code !== "unknown") throw this.#failure;
-    this.#hopeless &&= isUntrusted(reply.cause) || reply.outdated === true;
+    this.#hopeless &&= isUntrusted(reply.cause);
     retry.recordFailure(reply);
     if (code === "unknown") this.#attempts.limit(Math.max(retry.deadline - now(), 0));
     if (code === "unknown" && retry.singleReplica) await this.#waitSettled(); // no deduplication until then

@@ -50,9 +50,9 @@ export interface Result {
   value?: unknown;
   tag?: string;
   expires?: Date;
-  /** Whether a quorum committed the transaction. Absent if the node runs release 0.4.0. */
+  /** Whether a quorum committed the transaction. */
   committed?: boolean;
-  /** How many distinct elements of `remove` were in the set. Absent if the node runs release 0.4.0. */
+  /** How many distinct elements of `remove` were in the set. */
   removed?: number;
   /** The revision of the write, or of the checked key. Like that of an entry, it is not enumerable. */
   revision?: string;
@@ -98,7 +98,7 @@ export function revisionFor(key: string, conditions: Pick<Change, "ifRevision" |
   if (typeof ifRevision === "string" && /^0*[1-9]\d*$/.test(ifRevision)) return ifRevision;
   const reason = ifRevision
     ? `ifRevision must be a string with a positive decimal number, got ${JSON.stringify(String(ifRevision))}`
-    : "ifRevision must not be empty; keys have revisions once all nodes run release 0.7.0";
+    : "ifRevision must not be empty; use ifAbsent for a missing key";
   throw new StoreError("invalid", reason, key);
 }
 

@@ -5,9 +5,9 @@ export interface Entry<T = unknown> {
   key: string;
   value: T;
   expires?: Date;
-  /** The ETag of the value, for `ifMatch`. Release 0.4.0 sends it only to `getEntry`. */
+  /** The ETag of the value, for `ifMatch`. It may be absent if a proxy drops headers. */
   tag?: string;
-  /** Identifies the write, for `ifRevision`. It is not enumerable, and absent until all nodes run release 0.7.0. */
+  /** Identifies the write, for `ifRevision`. It is not enumerable. */
   revision?: string;
 }
 

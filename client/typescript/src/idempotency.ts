@@ -12,7 +12,6 @@ const MAX_WRITE_DELAY = 2000; // a write that is in transit for more ms must not
 const SETTLE_TIME = 1000; // a write that a node has forwarded is applied within this time, or never
 const SINGLE_REPLICA_WINDOW = 60_000; // the longest that the idempotency key of a write with w=1 is kept
 const QUORUM_LOSS_TIMEOUT = 10_000; // retries stop after the quorum has been missing for this long
-const MIXED_VERSION_PERIOD = 5000; // how long writes omit idempotency keys after an old member was reported
 
 /** Tracks the attempts of one write: which are commands, which carry its idempotency key, and when retries stop. */
 export class RetryState {
@@ -28,7 +27,7 @@ export class RetryState {
   #stream?: Stream; // the source of a generated idempotency key; an attempt takes it, once the time is known
   #window = 0; // how long the last attempt's idempotency key is kept; 0 if it had none
   #addedQuorum = false; // the last attempt had quorum=true, to make it a command without an idempotency key
-  #commandRejected = false; // a node has rejected the option or the idempotency key that made the write a command
+  #commandRejected = false; // a node has had no quorum for the idempotency key that made the write a command
   #plainUnknown = false; // a plain attempt may have been applied
   #mustProbe = false; // a node has reported an unknown outcome for a put or delete without an idempotency key
   #cluster = ""; // of the last attempt; it is fixed once maybeApplied is set
@@ -141,9 +140,6 @@ export class RetryState {
 
   /** Returns why the write must not be sent to `node`, or "" if it may be. */
   skipReason(node: Node): string {
-    if (node.oldRelease && (this.#idRequired || this.request.method === "POST" || this.request.quorum)) {
-      return "the node runs a release before 0.4.0, which does not support this write; upgrade the node";
-    }
     if (this.#idRequired && !this.#mustProbe && !(this.#id && node.window)) {
       return "the node reports no idempotency window; check that /sequitur/nodes is reachable";
     }
@@ -157,16 +153,15 @@ export class RetryState {
     this.#wallSent = Date.now();
     if (this.request.id === true && !this.#stream) this.#takeStream(callDeadline - this.#sent);
     const simple = method !== "POST" && !quorum && (!this.#idRequired || this.fallingBack);
-    const mixed = simple && !this.#idRequired && this.#sent < this.nodes.mixedUntil;
-    const command = this.#prefersCommand && !this.fallingBack && !mixed;
+    const command = this.#prefersCommand && !this.fallingBack;
     const plainWithId = simple && !command && !needsQuorum && (!replicas || replicas === "local");
-    const omitId = !this.#id || mixed || this.#mustProbe || (this.fallingBack && !plainWithId);
+    const omitId = !this.#id || this.#mustProbe || (this.fallingBack && !plainWithId);
     this.#window = omitId ? 0 : node.window ?? 0;
     if (this.#id.startsWith(GENERATED_PREFIX)) this.#window = Math.min(this.#window, GENERATED_WINDOW);
     const timeout = Math.min(callDeadline, this.deadline) - this.#sent;
     this.upload = this.nodes.uploads.allowance(this.#size, timeout - 1000 - MAX_WRITE_DELAY - SETTLE_TIME);
     this.singleReplica = plainWithId && this.#window > 0;
-    this.#addedQuorum = command && this.#window === 0 && !node.oldRelease;
+    this.#addedQuorum = command && this.#window === 0;
     const isCommand = this.#addedQuorum || (command && this.#window > 0);
     this.fellBack = this.#commandRejected || (this.#prefersCommand && !isCommand);
     const query = new URLSearchParams(replicas ? { w: replicas } : this.singleReplica ? { w: "1" } : {});
@@ -187,20 +182,13 @@ export class RetryState {
     return [`${path}?${query}`, headers];
   }
 
-  /** Reports whether the write was rejected only for what the client has added, and is to be resent without it. */
-  retryWithLess(node: Node, { code, fields }: Reply): boolean {
-    if (this.#idRequired || this.request.quorum) return false;
-    const mayBeOld = node.before060 || !node.status;
-    if (this.#addedQuorum && (fields?.needs === "release" || (code === "invalid" && mayBeOld))) {
-      this.#commandRejected = true; // release 0.4.0 has no such option
-    } else if (this.#window && fields?.needs === "release" && this.request.method !== "POST") {
-      this.nodes.mixedUntil = now() + MIXED_VERSION_PERIOD;
-    } else if (this.#window && fields?.needs === "quorum" && !this.request.needsQuorum && !this.#prefersCommand) {
-      this.#commandRejected = true;
-      this.#id = "";
-    } else {
-      return false;
-    }
+  /** Reports whether the write needed a quorum only for its generated idempotency key, and is to be resent without. */
+  retryWithoutId({ fields }: Reply): boolean {
+    const { quorum, needsQuorum } = this.request;
+    if (fields?.needs !== "quorum" || !this.keyed) return false;
+    if (this.#idRequired || quorum || needsQuorum || this.#prefersCommand) return false;
+    this.#commandRejected = true;
+    this.#id = "";
     return true;
   }
 

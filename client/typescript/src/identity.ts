@@ -1,7 +1,7 @@
 import { hasHost } from "./node.js";
 import { clusterOfToken } from "./token.js";
 
-/** Names the client's cluster. Other clusters reject the request with the value "other", except up to release 0.6.0. */
+/** Names the client's cluster. Other clusters reject the request with the value "other". */
 export const CLUSTER_HEADER = "Sequitur-Cluster";
 
 /** A request was not executed, because its node belongs to another cluster. */

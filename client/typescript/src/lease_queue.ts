@@ -5,7 +5,6 @@ import { MAX_BACKOFF, MIN_BACKOFF } from "./policy.js";
 import { entryIn, isUntrusted, type Reply, type Request } from "./request.js";
 import { Scope, sleep } from "./time.js";
 
-const POLL_INTERVAL = 100; // ms between reads of a held lease, if the node has no queue
 const LEAVE_TIMEOUT = 250; // a waiter that fails to leave is soon skipped anyway
 
 /** A place in the queue for a lease. The wait ends when `signal` aborts. */
@@ -62,17 +61,9 @@ export class LeaseWaiter {
 
   /** Waits for up to a second, and reports whether it is the caller's turn. */
   async #poll(): Promise<boolean> {
-    try {
-      const { fields } = await this.#send("POST", { wait: this.#ticket });
-      this.#ticket = fields?.ticket ?? "";
-      return fields?.ready !== false;
-    } catch (error) {
-      if (!hasCode(error, "invalid", "denied")) throw error;
-      // Release 0.4.0 has no queue. The next request reports any other cause.
-      const held = (await this.#send("GET")).fields?.doesExist;
-      if (held) await sleep(POLL_INTERVAL, this.signal);
-      return !held;
-    }
+    const { fields } = await this.#send("POST", { wait: this.#ticket });
+    this.#ticket = fields?.ticket ?? "";
+    return fields?.ready !== false;
   }
 
   #send(method: Request["method"], fields?: object, signal = this.signal): Promise<Reply> {

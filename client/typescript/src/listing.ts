@@ -17,7 +17,7 @@ export function readRequest(keys: readonly string[]): Request {
   };
   if (query.length <= MAX_QUERY) return get;
   const body = JSON.stringify({ keys: distinct.map(bodyKey) });
-  return { ...get, method: "POST", path: READ_PATH, body, getPath: get.path };
+  return { ...get, method: "POST", path: READ_PATH, body, reads: true };
 }
 
 /** Merges the child prefixes of a page into its keys or entries. */
@@ -49,13 +49,12 @@ export async function* listPages(
   if (delimiter !== undefined && (typeof delimiter !== "string" || !delimiter)) {
     throw new StoreError("invalid", `delimiter must be a non-empty string, got ${JSON.stringify(delimiter)}`);
   }
-  const since060 = Boolean(end || reverse) && !delimiter;
   const range = [`prefix=${escape(prefix)}`, end && `end=${escape(end)}`, reverse && "reverse=true"];
   let query = [...range, after && `after=${escape(after)}`, values && "values=true"];
   if (delimiter) query.push(`delimiter=${escape(delimiter)}`);
   for (let left = limit; left > 0; ) {
     const path = `${KEYS_PATH}?${[...query, left < MAX_PAGE && `limit=${left}`].filter(Boolean).join("&")}`;
-    const request: Request = { method: "GET", path, key: "", scope: prefix, headers: PREFER_METADATA, since060 };
+    const request: Request = { method: "GET", path, key: "", scope: prefix, headers: PREFER_METADATA };
     const page = (await send(request)).fields ?? {};
     left -= (page.entries ?? page.keys ?? []).length + (page.prefixes?.length ?? 0);
     yield page;

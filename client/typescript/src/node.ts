@@ -17,8 +17,8 @@ export interface Status {
   cluster: string;
   "repeat-window-seconds"?: number;
   restored?: boolean;
-  "multi-region-shards"?: string[]; // absent before release 0.6.0
-  "min-release"?: string; // likewise
+  "multi-region-shards"?: string[];
+  "min-release"?: string;
   nodes: Member[]; // those that are up; empty if the node is not serving
 }
 
@@ -32,7 +32,6 @@ export function hasHost(base: string, address: string): boolean {
 export class Node extends Endpoint {
   status?: Status; // the latest that it has reported
   window?: number; // ms for which it keeps idempotency keys; 0: not reported; undefined: not yet requested
-  oldRelease = false; // it runs a release before 0.4.0
   clockOffset?: number; // a lower bound on its time minus now(); Date has whole seconds
   #inFlight = 0;
   #spareConnections = 0; // how many more than one fetch may keep open to it
@@ -47,11 +46,6 @@ export class Node extends Endpoint {
     this.shard = member?.["shard-id"] ?? "";
     this.otherRegion = Boolean(region) && member?.region !== region;
     this.otherZone = this.otherRegion || (Boolean(zone) && member?.zone !== zone);
-  }
-
-  /** Whether its latest status shows a release before 0.6.0. */
-  get before060(): boolean {
-    return this.status !== undefined && this.status["min-release"] === undefined;
   }
 
   /** Counts a request as in flight until it has a response. */
@@ -90,7 +84,6 @@ export class Node extends Endpoint {
     if (status?.address) this.indirect = !hasHost(this.base, status.address);
     if (!status?.address && (this.window !== undefined || code >= 500)) return;
     this.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
-    this.oldRelease = Boolean(status?.cluster) && !this.window;
     if (Array.isArray(status?.nodes)) this.status = status;
   }
 }

@@ -40,7 +40,6 @@ function isReadiness({ status, headers }: Response): boolean {
 /** The nodes that a client knows: their discovery, and the probes that the policy asks for. */
 export class Nodes {
   clusterPrefix = ""; // the common prefix of the cluster's tokens, once known
-  mixedUntil = -Infinity; // until then, some member is assumed not to support idempotency keys
   readonly identity: Identity;
   readonly queue = new Queue();
   readonly streams = new Streams();
@@ -111,8 +110,7 @@ export class Nodes {
     }
     if (path === READY_PATH && !isReadiness(response)) return response;
     node.recordClock(response);
-    const absent = path === NODES_PATH && response.ok ? "0" : null; // releases before 0.7.0 send no time
-    if (!this.#crossOrigin) this.clock.update(response.headers.get(TIME_HEADER) ?? absent);
+    if (!this.#crossOrigin) this.clock.update(response.headers.get(TIME_HEADER));
     this.policy.heard(node, response.headers.has("Sequitur-Lagging"), response.headers.get("Sequitur-Leader") ?? "");
     return response;
   }
@@ -144,14 +142,17 @@ export class Nodes {
     }
     this.identity.record(node.base, status ?? {});
     if (this.identity.isForeign(node.base)) throw new OtherCluster();
+    if (status?.address && status["min-release"] === undefined) { // it would ignore some options of a write
+      throw new Error("its status has no min-release; upgrade it to release 0.7.0 or later");
+    }
     node.recordStatus(response.status, status);
     this.#multiRegion = undefined;
     return status;
   }
 
   /**
-   * Throws unless a node shows that it belongs to the client's cluster, if that is known. A node that ignores
-   * CLUSTER_HEADER may have rejected a token because the node is foreign, and not the token.
+   * Throws unless a node shows that it belongs to the client's cluster, if that is known. Without CLUSTER_HEADER, a
+   * node may have rejected a token because the node is foreign, and not the token.
    */
   async confirmCluster(node: Node, signal: AbortSignal): Promise<void> {
     if (!this.identity.cluster) return;

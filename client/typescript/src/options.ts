@@ -5,7 +5,7 @@ import type { StoreError } from "./errors.js";
  * What a call guarantees, and what it needs.
  *
  * - "strong": every write is a command, which a quorum commits, and every read is linearizable. Without a quorum, a
- *   call fails with "unavailable". Such reads need release 0.6.0 on all nodes.
+ *   call fails with "unavailable".
  * - "default": a write is a command while any reachable node has a quorum. Otherwise it is plain if it can be, which
  *   `Config.onFallback` reports. Reads are causal, at a node with a quorum if there is one. They are linearizable, if
  *   possible, while the session holds a lease. In a shard that spans regions, `put` and `delete` are plain and stay in
@@ -65,18 +65,18 @@ export interface WatchOptions extends CallOptions {
 export interface ListOptions extends CallOptions {
   /** Lists only the keys after this one, in byte order. To continue a listing in reverse, use `end`. */
   after?: string;
-  /** Lists only the keys before this one, in byte order. Needs release 0.6.0. */
+  /** Lists only the keys before this one, in byte order. */
   end?: string;
   /** Lists at most this many keys, over all pages. */
   limit?: number;
-  /** Lists the keys in descending order. Needs release 0.6.0. */
+  /** Lists the keys in descending order. */
   reverse?: boolean;
 }
 
 export interface DirectoryOptions extends ListOptions {
   /**
    * Keys that contain the delimiter after the prefix are replaced by their child prefix, which ends with the delimiter,
-   * and counts as one item. Needs release 0.7.0.
+   * and counts as one item.
    */
   delimiter?: string;
 }
@@ -92,8 +92,7 @@ export interface WriteOptions extends CallOptions {
   id?: string | boolean;
   /**
    * If `true`, a quorum must commit the write, even if it could otherwise proceed without one. If there
-   * is none until the timeout, the write fails with "unavailable", and nothing is written. Nodes of
-   * release 0.4.0 reject such a write as "invalid".
+   * is none until the timeout, the write fails with "unavailable", and nothing is written.
    */
   quorum?: boolean;
 }
@@ -101,7 +100,7 @@ export interface WriteOptions extends CallOptions {
 export interface DeleteOptions extends WriteOptions {
   /** The ETag of an entry. The write fails with "not-met" unless the key still has that value. */
   ifMatch?: string;
-  /** The revision of an entry. The write fails with "not-met" unless the key still has it. Needs release 0.7.0. */
+  /** The revision of an entry. The write fails with "not-met" unless the key still has it. */
   ifRevision?: string;
 }
 
@@ -131,7 +130,7 @@ export interface LeaseOptions extends CallOptions {
 export interface UpdateOptions extends CallOptions {
   /** The key expires after this many seconds, rounded up. */
   ttl?: number;
-  /** The key keeps its expiry time, and `ttl` applies only if it has none. Needs a quorum, and release 0.6.0. */
+  /** The key keeps its expiry time, and `ttl` applies only if it has none. Needs a quorum. */
   keepTtl?: boolean;
 }
 

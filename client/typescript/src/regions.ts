@@ -1,4 +1,4 @@
-import type { Node, Status } from "./node.js";
+import type { Node } from "./node.js";
 
 /** The shards whose replicas are in more than one region, according to the latest statuses of some nodes. */
 export class MultiRegionShards {
@@ -7,12 +7,10 @@ export class MultiRegionShards {
 
   constructor(nodes: readonly Node[]) {
     const statusesOf = (some: readonly Node[]) => some.flatMap(({ status }) => (status?.nodes.length ? [status] : []));
-    const reports = statusesOf(nodes.filter((n) => n.health !== "down")).filter((s) => s["multi-region-shards"]);
-    // Older releases list only the members that are up, so the last list of an unreachable node counts too.
-    const regions = regionsByShard(reports.length > 0 ? reports : statusesOf(nodes));
-    const shards = [...regions.keys()];
-    const listed = shards.filter((shard) => regions.get(shard)?.size !== 1);
-    this.#ids = new Set(reports.length > 0 ? reports.flatMap((s) => s["multi-region-shards"] ?? []) : listed);
+    const current = statusesOf(nodes.filter((n) => n.health !== "down"));
+    const statuses = current.length > 0 ? current : statusesOf(nodes);
+    const shards = statuses.flatMap((status) => status.nodes).map((member) => member["shard-id"]).filter(Boolean);
+    this.#ids = new Set(statuses.flatMap((status) => status["multi-region-shards"] ?? []));
     this.#all = this.#ids.size > 0 && shards.every((shard) => this.#ids.has(shard));
   }
 
@@ -20,12 +18,4 @@ export class MultiRegionShards {
   has(shard: string): boolean {
     return shard ? this.#ids.has(shard) : this.#all;
   }
-}
-
-function regionsByShard(statuses: Status[]): Map<string, Set<string>> {
-  const regions = new Map<string, Set<string>>();
-  for (const { "shard-id": shard, region = "" } of statuses.flatMap((status) => status.nodes)) {
-    if (shard) regions.set(shard, (regions.get(shard) ?? new Set<string>()).add(region));
-  }
-  return regions;
 }

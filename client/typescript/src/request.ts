@@ -24,19 +24,14 @@ export interface Request {
   consistency?: Consistency;
   current?: boolean; // with the default consistency, this read is linearizable if any node can do that
   longPoll?: boolean; // it waits for a lease, and writes nothing
-  getPath?: string; // this POST is a read, which releases before 0.6.0 take as a GET of this path
-  since060?: boolean; // releases before 0.6.0 reject it as invalid
+  reads?: boolean; // it is a read, although it is a POST
   attemptTimeout?: number; // ms; replaces a command's usual patience, and doubles each time
   /** Called if the write ends as unknown. For `ms` more milliseconds, a retry with `id` reveals its outcome. */
   onUnknown?: (id: string, ms: number) => void;
 }
 
-export const isRead = ({ method, getPath }: Request): boolean => method === "GET" || getPath !== undefined;
+export const isRead = ({ method, reads = false }: Request): boolean => method === "GET" || reads;
 export const isWrite = (request: Request): boolean => !isRead(request) && !request.longPoll;
-
-/** How a node before release 0.7.0 rejects the fields and parameters of that release. */
-const UNKNOWN_BEFORE_070 = /^(?:changes\[\d+\]: )?("if-revision"|"previous"|"delimiter") is not a .*/;
-const NEEDS_070 = "$1 needs release 0.7.0 on every node; complete the upgrade";
 
 /** The JSON body of a response. */
 export interface Fields {
@@ -72,7 +67,6 @@ export interface Reply {
   cause?: unknown;
   noQuorum?: boolean; // the node has served a causal read, but sees no quorum
   late?: boolean; // the write came after its deadline
-  outdated?: boolean; // the node's own release is too old for the request
   sentTokens?: string[]; // those of the request, which the response's token replaces
 }
 
@@ -84,12 +78,6 @@ export function isResult({ code, fields }: Reply): boolean {
   return !code || (code === "not-found" && fields?.doesExist === false);
 }
 
-/** Returns the reply for a node whose release is too old for a request. */
-export function outdated(detail: string): Reply {
-  const reason = `the node runs a release before 0.6.0, so the upgrade is incomplete: ${detail}`;
-  return { code: "unavailable", reason, fields: { needs: "release" }, outdated: true };
-}
-
 export function entryIn<T>({ fields, tag }: Reply, key: string): Entry<T> | undefined {
   return fields?.doesExist ? entryOf({ tag, ...fields, key }) : undefined;
 }
@@ -98,8 +86,7 @@ export function errorOf(reply: Reply, requestKey: string, node: Node): StoreErro
   const key = keyOf(reply.fields?.key ?? requestKey);
   const codes: Code[] = ["denied", "not-met", "unavailable", "took-effect", "unknown"];
   const code = codes.find((known) => known === reply.code) ?? "invalid";
-  const reason = String(reply.reason ?? "").replace(UNKNOWN_BEFORE_070, NEEDS_070);
-  const error = new StoreError(code, reason, key, node.base, reply.cause);
+  const error = new StoreError(code, String(reply.reason ?? ""), key, node.base, reply.cause);
   if (code === "not-met") error.current = entryIn(reply, key);
   return error;
 }

@@ -2,16 +2,12 @@ import { TOKEN_HEADER } from "./compact.js";
 import type { RetryState } from "./idempotency.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
-import {
-  Impatient, isResult, isUnsent, isWrite, noReply, outdated, readReply, type Reply, type Request,
-} from "./request.js";
+import { Impatient, isResult, isUnsent, isWrite, noReply, readReply, type Reply, type Request } from "./request.js";
 import { abortable, now, Scope } from "./time.js";
 
 const READ_PATIENCE = 500; // ms that a read waits for its first node; doubles after each slow node
 const LONG_POLL_PATIENCE = 2000; // the same for a long poll, which a node holds for about a second
-const NO_SUCH_ROUTE = [403, 404, 405]; // from an old node, or from a proxy that was set up for one
-const URL_TOO_LONG = [414, 431];
-const MAX_URL = 32 << 10; // bytes; a node needs the rest of its limit for the headers
+const NOT_CONFIRMED = "no quorum has confirmed the read; check that no proxy drops the parameter quorum";
 
 /** Sends the HTTP requests of one call, and decides how long each may take. */
 export class Sender {
@@ -37,8 +33,7 @@ export class Sender {
       const shard = reply.fields?.["shard-id"];
       if (shard) this.nodes.recordShard(request.key, shard);
       if (reply.cause instanceof Impatient) this.#slowAttempts++;
-      const isNew = request.since060 || (request.quorum && !isWrite(request));
-      return isNew && reply.status === 400 && reply.code === "invalid" ? await this.#explain(node, reply) : reply;
+      return reply;
     } finally {
       scope.end();
     }
@@ -84,29 +79,18 @@ export class Sender {
   }
 
   async #read(node: Node, request: Request, scope: Scope): Promise<Reply> {
-    const { method, path, getPath, body, headers, quorum } = request;
+    const { method, path, body, headers, quorum } = request;
     const { signal } = scope;
-    const withOption = (url: string) => (quorum ? `${url}${url.includes("?") ? "&" : "?"}quorum=true` : url);
+    const url = quorum ? `${path}${path.includes("?") ? "&" : "?"}quorum=true` : path;
     try {
       if (signal.aborted) throw signal.reason;
       void this.nodes.supervise({ at: node, since: now(), patience: this.#patience(request) }, scope);
-      let response = await this.nodes.send(node, withOption(path), { method, body, headers, signal });
-      const isDenied = response.status === 403 && (getPath ?? "").length > MAX_URL; // the GET would hide that
-      if (getPath && NO_SUCH_ROUTE.includes(response.status) && !isDenied) {
-        await abortable(response.text(), signal); // frees the connection
-        response = await this.nodes.send(node, withOption(getPath), { headers, signal });
-        if (URL_TOO_LONG.includes(response.status)) return outdated("the keys of the read do not fit in a URL");
-      }
+      const response = await this.nodes.send(node, url, { method, body, headers, signal });
       const reply = await abortable(readReply(response, false), signal);
-      return quorum && isResult(reply) && !reply.fields?.committed ? outdated("it has no linearizable reads") : reply;
+      const unconfirmed = quorum && isResult(reply) && !reply.fields?.committed;
+      return unconfirmed ? { code: "unavailable", reason: NOT_CONFIRMED } : reply;
     } catch (error) {
       return noReply(error);
     }
-  }
-
-  /** Finds out whether a request was rejected as invalid only because the node's release is too old for it. */
-  async #explain(node: Node, reply: Reply): Promise<Reply> {
-    await this.nodes.fetchStatus(node, this.signal).catch(() => undefined);
-    return node.before060 ? outdated(reply.reason ?? "") : reply;
   }
 }

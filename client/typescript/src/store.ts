@@ -118,7 +118,7 @@ export class Store {
     return (await this.#call(putRequest(key, value, options, this.#consistency(options)), options)).tag;
   }
 
-  /** Sends one change as a transaction, where an older node rejects the options that it would otherwise ignore. */
+  /** Sends one change as a transaction, which unlike a PUT or DELETE rejects fields that a node does not know. */
   async #writeOne(change: Change, options: DeleteOptions): Promise<Result | undefined> {
     const [conditions, others] = splitConditions(change.key, options);
     return (await this.#write([{ ...change, ...conditions }], others))[0];
@@ -126,7 +126,7 @@ export class Store {
 
   /**
    * Makes a key expire `ttl` seconds from now, rounded up, and keeps its value. Reports whether the key existed; a
-   * missing key stays missing. Needs a quorum, and release 0.6.0.
+   * missing key stays missing. Needs a quorum.
    */
   async touch(key: string, ttl: number, options: DeleteOptions = {}): Promise<boolean> {
     checkWriteOptions(key, options, OPTIONS.delete);
@@ -142,7 +142,7 @@ export class Store {
 
   /**
    * Deletes a key and returns its value, or `undefined` if it did not exist. Only one of several concurrent calls gets
-   * the value. One with more than 4 KiB of JSON is "invalid", and remains. Needs a quorum, and release 0.7.0.
+   * the value. One with more than 4 KiB of JSON is "invalid", and remains. Needs a quorum.
    */
   async take<T = unknown>(key: string, options: DeleteOptions = {}): Promise<T | undefined> {
     checkWriteOptions(key, options, OPTIONS.delete);
@@ -340,7 +340,7 @@ export class Store {
 
   /**
    * Watches a prefix, or an array of up to 10,000 keys: yields all entries first, then each change. Each step is added
-   * to the session. A watch of keys needs only their shards, and release 0.7.0 on all nodes.
+   * to the session. A watch of keys needs only their shards.
    */
   watch<T = unknown>(prefixOrKeys: string | readonly string[] = "", options: WatchOptions = {}): Watch<T> {
     warnOfUnknown(options, OPTIONS.watch);

@@ -55,7 +55,7 @@ export async function transact<T>(
   }
 }
 
-/** Returns the tag of an entry. Release 0.4.0 sends it only for a read of a single key. */
+/** Returns the tag of an entry. If the response had none, as when a proxy drops Prefer, it reads the key alone. */
 async function tagOf(store: TransactStore, entry: Entry | undefined, options: CallOptions) {
   if (!entry || entry.tag) return entry?.tag;
   const current = await store.getEntry(entry.key, options);

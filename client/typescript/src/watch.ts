@@ -18,7 +18,6 @@ const DRIFT = 0.001; // an upper bound on the relative difference between clock 
 const SEARCH_TIME = 1000; // ms for which a watch at a node without a quorum searches for a better one
 const MIN_SEARCH_PAUSE = 2000; // ms before the next search; it doubles each time
 const MAX_SEARCH_PAUSE = 60_000;
-const NEEDS_UPGRADE = "a watch of named keys needs release 0.7.0 on every node; complete the upgrade";
 
 /** A batch of changes. Applied as a whole, it leads from one causally consistent state to the next. */
 export interface Step<T = unknown> {
@@ -246,8 +245,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
       if (response.status !== 200 || !response.body) {
         const reply = await abortable(readReply(response, false), scope.signal);
         if (reply.code === "drop-metadata") await this.nodes.confirmCluster(node, scope.signal);
-        const needsUpgrade = this.#asOf === -Infinity && this.watched.needsUpgrade(reply);
-        return needsUpgrade ? { code: "invalid", reason: NEEDS_UPGRADE } : reply;
+        return reply;
       }
       for await (const event of this.#read(lines(response.body, scope, () => idleTimeout))) {
         hasHeartbeat ||= event.completes !== undefined;

@@ -1,19 +1,17 @@
 import { StoreError } from "./errors.js";
 import { bytesOf, escape, KEYS_PATH } from "./escape.js";
 import { readRequest } from "./listing.js";
-import type { Reply, Request } from "./request.js";
+import type { Request } from "./request.js";
 
 const WATCH_PATH = "/key-value-store-watch";
 
 /** The prefix or the keys of a watch, and the positions that belong to them. */
 export class WatchScope {
   readonly request: Request;
-  readonly #named: boolean;
   readonly #checksum: number;
 
   constructor(watched: string | readonly string[]) {
     if (watched instanceof Set) throw new StoreError("invalid", "the keys of a watch must be an array, got a Set");
-    this.#named = Array.isArray(watched);
     if (!Array.isArray(watched)) {
       const prefix = watched as string;
       this.request = { method: "GET", path: `${KEYS_PATH}?prefix=${escape(prefix)}&pulse=1`, key: "", scope: prefix };
@@ -38,12 +36,6 @@ export class WatchScope {
     if (typeof position !== "string") throw new StoreError("invalid", "position must be a string");
     const id = position.slice(position.indexOf(".") + 1);
     return this.position(id) === position ? id : "";
-  }
-
-  /** Reports whether a reply rejects the scope because a node runs a release before 0.7.0. */
-  needsUpgrade({ reason = "", fields }: Reply): boolean {
-    const unknown = /^(Path does not exist|"key" is not|key is given)/.test(reason);
-    return this.#named && (unknown || fields?.needs === "release");
   }
 }
 

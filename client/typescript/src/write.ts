@@ -27,7 +27,7 @@ export function transactionRequest(
   const fields = changes.map(fieldsOf);
   const request: Request = {
     method: "POST", path: KEYS_PATH, key, severalKeys: changes.length > 1, body: encode(key, { changes: fields }),
-    needsQuorum: needsQuorum(fields), since060: changes.some((change) => change.touch || change.keepTtl),
+    needsQuorum: needsQuorum(fields),
     smallestCounter: inByteOrder(changes.filter((change) => typeof change.add === "number"))[0]?.key,
     smallestKey: inByteOrder(changes)[0]?.key, headers: { Prefer: "revisions" }, ...common(key, options, consistency),
   };

@@ -22,7 +22,7 @@ const (
 	lockPrefix  = "valkeyrie/locks/"
 )
 
-// Store is a valkeyrie backend. All nodes must run release 0.7.0 or later.
+// Store is a valkeyrie backend.
 type Store struct {
 	kv     *client.Store
 	open   context.Context // ends with Close
@@ -62,7 +62,7 @@ func prefixOf(directory string) string { return strings.TrimSuffix(valuePrefix+d
 func newPair(key string, value []byte, revision client.Revision) (*store.KVPair, error) {
 	index, err := strconv.ParseUint(string(revision), 10, 64)
 	if err != nil {
-		return nil, fmt.Errorf("valkeyriestore: key %q has no revision; all nodes must run release 0.7.0 or later", key)
+		return nil, fmt.Errorf("valkeyriestore: key %q has no revision", key)
 	}
 	return &store.KVPair{Key: key, Value: value, LastIndex: index}, nil
 }

@@ -261,43 +261,22 @@ func testMultiRegion(t *testing.T, d *driver) {
 	})
 }
 
-// testStrongReadAtOldNode has a node that treats quorum=true as release 0.5.0 does: it ignores the option on a key, and
-// rejects it on a listing.
-func testStrongReadAtOldNode(t *testing.T, d *driver) {
+// testUnconfirmedRead has a proxy that drops quorum=true. A strong read must not return the causal result.
+func testUnconfirmedRead(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
-	old, current := newFaultProxy(t, node), newFaultProxy(t, node)
-	old.editStatus(func(status object) {
-		delete(status, "min-release")
-		delete(status, "multi-region-shards")
-	})
-	old.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-		if query := r.URL.Query(); r.Method == http.MethodGet && query.Has("quorum") {
-			if r.URL.Path == "/key-value-store-keys" {
-				w.WriteHeader(http.StatusBadRequest)
-				fmt.Fprintf(w, `{"error":%q,"code":"invalid","message":"Error in GET"}`, oldListingError)
-				return
-			}
-			query.Del("quorum")
-			r.URL.RawQuery = query.Encode()
-		}
+	dropping, intact := newFaultProxy(t, node), newFaultProxy(t, node)
+	dropping.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		query.Del("quorum")
+		r.URL.RawQuery = query.Encode()
 		proxyTo(node, w, r)
 	})
-	c, hasty := d.openPinned("c", 20, old.url), d.openPinned("a", 1, old.url)
-	c.do("put", "k", 1).succeeds()
+	d.openPinned("c", 20, intact.url).do("put", "k", 1).succeeds()
+	hasty := d.openPinned("a", 1, dropping.url)
 	for _, command := range []list{{"get", "k", strong}, {"get", "missing", strong}, {"read", list{"k"}, strong}, {"keys", "k", strong}} {
-		hasty.timesOutWith("upgrade", command...)
-		for range 4 { // some of these clients prefer the old node
-			d.openPinned("b", 20, old.url, current.url).do(command...).succeeds()
+		hasty.timesOutWith("no quorum has confirmed", command...)
+		for range 4 { // some of these clients prefer the dropping proxy
+			d.openPinned("b", 20, dropping.url, intact.url).do(command...).succeeds()
 		}
 	}
-
-	// The default setting does without.
-	c.do("publish", "missing", "post").returns("refused")
-	c.do("increment existing", "missing").returns("refused")
-	c.do("try acquire", "lease", "ada", 600).succeeds()
-	c.do("get", "k").returns(1)
-	c.do("keys", "k").returns(list{"k"})
 }
-
-// oldListingError is the start of the response of release 0.5.0 to a listing with quorum=true.
-const oldListingError = `"quorum" is not a parameter of a listing; the parameters are prefix, after, after-prefix, limit, values, key and session`

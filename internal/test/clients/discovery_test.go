@@ -76,10 +76,10 @@ func testReusedAddress(t *testing.T, d *driver) {
 		c.do("unwatch").succeeds()
 	}
 	for _, test := range []struct {
-		name       string
-		configured int
-		old, token bool
-		call       func(remote)
+		name           string
+		configured     int
+		unnamed, token bool
+		call           func(remote)
 	}{
 		{"read", 1, false, false, read},
 		{"write", 2, false, false, write},
@@ -88,9 +88,9 @@ func testReusedAddress(t *testing.T, d *driver) {
 		{"listing", 1, false, false, func(c remote) { c.do("entries", "owner").returns(list{entry("owner", "us", false)}) }},
 		{"several keys", 2, false, false, func(c remote) { c.do("read", list{"owner"}).returns(object{"owner": "us"}) }},
 		{"lease", 1, false, false, func(c remote) { c.do("acquire", "lease", "me", 600, 20).succeeds() }},
-		{"read at an old node", 1, true, false, read},
-		{"write at an old node", 2, true, true, write},
-		{"watch at an old node", 1, true, true, watch},
+		{"read without the header", 1, true, false, read},
+		{"write without the header", 2, true, true, write},
+		{"watch without the header", 1, true, true, watch},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
@@ -107,7 +107,7 @@ func testReusedAddress(t *testing.T, d *driver) {
 						proxyTo(ours, w, r)
 						return
 					}
-					a.assign(occupant{node: theirs, old: test.old})
+					a.assign(occupant{node: theirs, unnamed: test.unnamed})
 					a.ServeHTTP(w, r)
 				}})
 			}
@@ -203,21 +203,21 @@ func testReplacedCluster(t *testing.T, d *driver) {
 		followRestoreAtOneAddress(t, newDriver(t, d.command), ours, theirs)
 	})
 	for _, test := range []struct {
-		name                   string
-		configured             int
-		balancer, renamed, old bool
+		name                       string
+		configured                 int
+		balancer, renamed, unnamed bool
 	}{
 		{"one address", 1, false, false, false},
 		{"two addresses", 2, false, false, false},
 		{"two addresses of nodes with other names", 2, false, true, false},
 		{"load balancer", 1, true, true, false},
-		{"old nodes", 1, false, false, true},
+		{"without the header", 1, false, false, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			d := newDriver(t, d.command)
 			addresses := newAddresses(t, test.configured+1, ours)
-			successor := occupant{node: theirs, members: addresses, old: test.old}
+			successor := occupant{node: theirs, members: addresses, unnamed: test.unnamed}
 			if test.balancer {
 				addresses[0].assign(occupant{node: ours, members: addresses[1:]})
 			}
@@ -432,8 +432,8 @@ func testForeignHealthCheck(t *testing.T, d *driver) {
 	}
 }
 
-// testWatchAtForeignNode breaks a watch, and lets it reconnect to an old node of another cluster. It must then resume at
-// its own cluster, instead of starting over.
+// testWatchAtForeignNode breaks a watch, and lets it reconnect to another cluster through a proxy that drops
+// Sequitur-Cluster. It must then resume at its own cluster, instead of starting over.
 func testWatchAtForeignNode(t *testing.T, d *driver) {
 	handlers := map[string]http.HandlerFunc{
 		"position ignored":  nil,
@@ -451,7 +451,7 @@ func testWatchAtForeignNode(t *testing.T, d *driver) {
 
 			var reused atomic.Bool
 			a.assign(occupant{node: ours, members: addresses, onKeys: func(w http.ResponseWriter, r *http.Request) {
-				a.assign(occupant{node: theirs, old: true, onKeys: onKeys})
+				a.assign(occupant{node: theirs, unnamed: true, onKeys: onKeys})
 				reused.Store(true)
 				a.ServeHTTP(w, r)
 			}})

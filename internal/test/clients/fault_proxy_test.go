@@ -88,15 +88,6 @@ func (f *faultProxy) set(d interceptor) {
 	f.handle.Store(&d)
 }
 
-// setWindow overrides how many seconds the node claims to keep idempotency keys. "" removes the field.
-func (f *faultProxy) setWindow(seconds string) {
-	f.editStatus(func(status object) {
-		if status["repeat-window-seconds"] = json.Number(seconds); seconds == "" {
-			delete(status, "repeat-window-seconds")
-		}
-	})
-}
-
 func (f *faultProxy) editStatus(edit func(status object)) { f.edit.Store(&edit) }
 
 func (f *faultProxy) routeTo(node *storetest.Node) {

@@ -194,7 +194,7 @@ func testManyLostResponses(t *testing.T, d *driver) {
 func testWindow(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
-	f.setWindow("")
+	f.editStatus(func(status object) { clear(status) }) // as if a proxy hid it
 	f.interceptNext(node, cutOff(node, -1))
 	c := d.openPinned("a", 2, f.url)
 	c.do("put", "k", 1).fails("unknown")
@@ -202,7 +202,7 @@ func testWindow(t *testing.T, d *driver) {
 	f.wantAttempts(t, "none")
 
 	const window = 4 * time.Second
-	f.setWindow(fmt.Sprint(window.Seconds()))
+	f.editStatus(func(status object) { status["repeat-window-seconds"] = window.Seconds() })
 	var first atomic.Pointer[time.Time]
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
 		now := time.Now()
@@ -215,42 +215,13 @@ func testWindow(t *testing.T, d *driver) {
 	f.wantRequests(t, 2, 10)
 }
 
-// testEarlierRelease rejects idempotency keys, as a cluster does during a rolling upgrade.
-func testEarlierRelease(t *testing.T, d *driver) {
+// testUnsupportedNode has a node whose status lacks min-release. It must not receive a write.
+func testUnsupportedNode(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
-	c, tooOld := d.openPinned("a", 20, f.url), rejection(http.StatusServiceUnavailable, "unavailable", "release")
-	f.interceptNext(node, tooOld)
-	c.do("put", "k", 1).succeeds()
-	c.do("delete", "k").returns(true)
-	f.wantAttempts(t, "id1", "none", "none")
-	for _, command := range []list{{"add", "n", 1}, {"put", "k", 1, object{"id": "own"}}} {
-		f.interceptNext(node, tooOld)
-		c.do(command...).succeeds()
-		f.wantAttempts(t, "id1", "id1")
-	}
-	await(t, "writes have ids again", func() bool {
-		f.routeTo(node)
-		c.do("put", "k", 2).succeeds()
-		return f.attempts()[0] != "none"
-	})
-}
-
-// testEarlierNode simulates a release before 0.4.0, which reports no repeat window. That node must not receive a
-// POST.
-func testEarlierNode(t *testing.T, d *driver) {
-	node := storetest.Start(t, 1, 1).Nodes[0]
-	earlier, updated := newFaultProxy(t, node), newFaultProxy(t, node)
-	earlier.setWindow("")
-	c := d.openPinned("a", 5, earlier.url)
-	c.do("put", "k", 1).succeeds()
-	c.do("add", "n", 1).fails("unavailable").wantMessage("upgrade the node")
-	updated.interceptNext(node, rejection(http.StatusServiceUnavailable, "unavailable", "")) // so that both nodes are tried
-	d.openPinned("b", 20, earlier.url, updated.url).do("add", "n", 1).returns(1)
-	earlier.wantAttempts(t, "none")
-
-	earlier.setWindow("300")
-	c.do("add", "n", 1).returns(2)
+	f.editStatus(func(status object) { delete(status, "min-release") })
+	d.openPinned("a", 1, f.url).timesOutWith("upgrade it to release 0.7.0", "put", "k", 1)
+	f.wantAttempts(t)
 }
 
 // testPartition writes on both sides of a partition. The minority side must accept every write that does not

@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -123,23 +122,13 @@ func testTimedOutWaiter(t *testing.T, d *driver) {
 	c.do("read", list{"lease"}).returns(object{})
 }
 
-// testLeaseWithoutQueue rejects requests to wait, as release 0.4.0 does.
-func testLeaseWithoutQueue(t *testing.T, d *driver) {
+// testRejectedWait checks that a waiter reports a permanent rejection, and does not overtake the queue.
+func testRejectedWait(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
-	held, err := node.Client().TryAcquire(t.Context(), "lease", "holder", time.Hour)
-	must(t, err)
-	release := sync.OnceValue(func() error { return held.Release(t.Context()) })
-	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-		if _, waits := ticketOf(r, "wait"); waits {
-			rejection(http.StatusBadRequest, "invalid", "")(w, r)
-			return
-		}
-		if proxyTo(node, w, r); r.Method == http.MethodGet && release() != nil {
-			t.Error(release())
-		}
-	})
-	d.openPinned("a", 20, f.url).do("take turn", "lease").succeeds()
+	f.interceptNext(node, rejection(http.StatusForbidden, "denied", ""))
+	d.openPinned("a", 20, f.url).do("acquire", "lease", "ada", 600, 600).fails("denied")
+	f.wantAttempts(t, "none")
 }
 
 func testLeaseWithChanges(t *testing.T, d *driver) {

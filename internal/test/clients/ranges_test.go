@@ -88,13 +88,13 @@ func testReadManyKeys(t *testing.T, d *driver) {
 	c.do("read", keys).returns(values(keys))
 
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/key-value-store-read" { // release 0.5.0 does not have it
+		if r.URL.Path == "/key-value-store-read" {
 			rejection(http.StatusNotFound, "not-found", "")(w, r)
 			return
 		}
 		proxyTo(node, w, r)
 	})
-	c.do("read", keys[:200]).returns(values(keys[:200]))
+	c.do("read", keys).fails("invalid") // a missing route does not mean that the keys are missing
 }
 
 func testTouchAndKeepTTL(t *testing.T, d *driver) {

@@ -25,7 +25,7 @@ type reusableAddress struct {
 type occupant struct {
 	node     *storetest.Node    // nil if nothing responds
 	members  []*reusableAddress // listed in its status; if they include the address, the node reports it as its own
-	old      bool               // it ignores the header Sequitur-Cluster, like release 0.6.0
+	unnamed  bool               // a proxy drops the header Sequitur-Cluster
 	forming  bool               // its status names no cluster
 	restored bool               // its cluster comes from a backup
 	onKeys   http.HandlerFunc   // if set, handles the requests on keys
@@ -72,7 +72,7 @@ func (a *reusableAddress) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if o.node == nil {
 		panic(http.ErrAbortHandler)
 	}
-	if o.old {
+	if o.unnamed {
 		r.Header.Del("Sequitur-Cluster")
 	}
 	onKeys := strings.HasPrefix(r.URL.Path, "/key-value-store")

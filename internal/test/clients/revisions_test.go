@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -117,7 +116,7 @@ func testDirectory(t *testing.T, d *driver) {
 	c.do("names", "k/", object{"delimiter": "-", "reverse": true}).returns(reversed(children))
 }
 
-// testNoWeakerWrite checks that a write with a feature of release 0.7.0 is never resent in a weaker form.
+// testNoWeakerWrite checks that a write that returns the previous value is never resent in a weaker form.
 func testNoWeakerWrite(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -138,24 +137,4 @@ func testNoWeakerWrite(t *testing.T, d *driver) {
 	}
 	rejectOften("release", "swap", "other", 1)
 	rejectOften("quorum", "take", "other")
-
-	// Release 0.6.0 ignores unknown fields of a PUT or DELETE, and rejects those of a transaction or a listing.
-	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(r.Body)
-		for name, reason := range map[string]string{
-			"if-revision": `changes[0]: "if-revision" is not a field of a change`,
-			"previous":    `changes[0]: "previous" is not a field of a change`,
-			"delimiter":   `"delimiter" is not a parameter of a listing`,
-		} {
-			if r.URL.Path == "/key-value-store-keys" && strings.Contains(r.URL.RawQuery+string(body), name) {
-				w.WriteHeader(http.StatusBadRequest)
-				fmt.Fprintf(w, `{"error":%q,"code":"invalid","message":"Error"}`, reason)
-				return
-			}
-		}
-		t.Errorf("release 0.6.0 would accept %s %s %s", r.Method, r.URL, body)
-	})
-	for _, command := range []list{{"put", "k", 1, ifRevision("1")}, {"delete", "k", ifRevision("1")}, {"take", "k"}, {"directory", ""}} {
-		c.do(command...).fails("invalid").wantMessage("needs release 0.7.0")
-	}
 }

@@ -101,7 +101,7 @@ func wantSmall(p *strictProxy, c remote, want string) {
 	p.wantCovers("the session", seen, want)
 }
 
-// oversized returns a session as release 0.4.0 saved it after 300 concurrent writes. Every node's last write is covered by one token
+// oversized returns an unpruned session of 300 concurrent writes. Every node's last write is covered by one token
 // only, and these tokens are spread over the list.
 func oversized(t *testing.T, store *storetest.Store, padding string) string {
 	t.Helper()

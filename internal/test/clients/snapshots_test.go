@@ -46,7 +46,7 @@ func testTransact(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
 	c := d.openPinned("a", 20, f.url)
-	for _, sendsTags := range []bool{true, false} { // release 0.4.0 does not
+	for _, sendsTags := range []bool{true, false} { // a proxy may drop Prefer
 		conflictOn := func(key string, value any) {
 			var once sync.Once
 			f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {

@@ -94,7 +94,7 @@ func testMissingTag(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
 	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-		r.Header.Del("Prefer") // release 0.4.0 ignores it
+		r.Header.Del("Prefer")
 		proxyTo(node, w, r)
 	})
 	c := d.openPinned("a", 20, f.url)

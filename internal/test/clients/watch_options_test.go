@@ -43,27 +43,6 @@ func testWatchKeys(t *testing.T, d *driver) {
 	}
 }
 
-// testWatchKeysDuringUpgrade has the responses of release 0.6.0, and of a node whose peers still run it.
-func testWatchKeysDuringUpgrade(t *testing.T, d *driver) {
-	old := fakeNode(t, func(w http.ResponseWriter, r *http.Request) {
-		status, reason := http.StatusBadRequest, `"key" is not a parameter of a watch stream`
-		if r.Method == http.MethodPost {
-			status, reason = http.StatusNotFound, "Path does not exist"
-		} else if len(r.URL.Query()["key"]) > 1 {
-			reason = "key is given 2 times"
-		}
-		w.WriteHeader(status)
-		fmt.Fprintf(w, `{"message":"Error","code":"invalid","error":%q}`, reason)
-	})
-	for _, url := range []string{old, fakeNode(t, rejection(http.StatusServiceUnavailable, "unavailable", "release"))} {
-		c := d.openPinned("a", 20, url)
-		for _, keys := range []list{{"a"}, {"a", "b"}, keysBeyondURL()} {
-			c.do("watch", keys).succeeds()
-			c.do("step").fails("invalid").wantMessage("needs release 0.7.0")
-		}
-	}
-}
-
 func testWatchFromPosition(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	writer := d.openPinned("writer", 20, store.Nodes[0].Address)
