@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/planapi"
 )
@@ -25,7 +24,6 @@ const planTimeout = 30 * time.Second
 // on if that node fails or is removed.
 type adminClient struct {
 	nc         *nodeClient
-	needsPlans bool             // nodes of releases before 0.7.0 are of no use
 	addresses  []string         // the node in use, and then the other endpoints and members
 	unverified map[string]bool  // the endpoints that may belong to another program
 	status     *httpnode.Status // the last status of the node in use
@@ -39,12 +37,12 @@ func addAdminClientFlags(command *cobra.Command) {
 }
 
 // connectAdminClient connects to the cluster of the endpoints, or without endpoints to that of the local node.
-func connectAdminClient(ctx context.Context, settings settingSource, needsPlans bool) (*adminClient, error) {
+func connectAdminClient(ctx context.Context, settings settingSource) (*adminClient, error) {
 	nc, urls, err := endpointURLs(settings)
 	if err != nil {
 		return nil, err
 	}
-	c := &adminClient{nc: nc, needsPlans: needsPlans, unverified: map[string]bool{}}
+	c := &adminClient{nc: nc, unverified: map[string]bool{}}
 	for _, url := range urls {
 		address, err := nc.parseAddress(url)
 		if err != nil {
@@ -98,9 +96,6 @@ func (c *adminClient) useNode(ctx context.Context, address string) error {
 		if m.Up && m.Address != status.Address && !slices.Contains(c.addresses, m.Address) {
 			c.addresses = append(c.addresses, m.Address)
 		}
-	}
-	if c.needsPlans && !release.Parse(status.Release).Enables(release.ReplicaCounts) {
-		return fmt.Errorf("%s runs a release before 0.7.0, which cannot plan changes: upgrade a member, or use the HTTP API", address)
 	}
 	return nil
 }

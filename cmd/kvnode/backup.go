@@ -124,10 +124,9 @@ func (o *backupOptions) backUpNodes(cmd *cobra.Command, env environment, nodes [
 		return err
 	}
 	request := &snapshotRequest{
-		env:      env,
-		web:      nc.newHTTPClient(new(http.Transport)),
-		nodes:    []string{nc.baseURL(address)},
-		fallback: "omit --cluster, and back up one node of each shard",
+		env:   env,
+		web:   nc.newHTTPClient(new(http.Transport)),
+		nodes: []string{nc.baseURL(address)},
 	}
 	if o.keep > 0 {
 		request.ifStale = "back up to a file with --cluster --allow-stale"

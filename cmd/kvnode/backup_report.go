@@ -44,11 +44,8 @@ func reportBackupTo(ctx context.Context, web *http.Client, node string, header b
 		return fmt.Errorf("%s did not respond: %s", node, describeNetworkError(err, time.Since(start)))
 	}
 	defer response.Body.Close()
-	switch response.StatusCode {
-	case http.StatusOK:
+	if response.StatusCode == http.StatusOK {
 		return nil
-	case http.StatusMethodNotAllowed:
-		return fmt.Errorf("%s runs a release before 0.7.0", node)
 	}
 	text, _ := io.ReadAll(io.LimitReader(response.Body, 64<<10)) // without it, the error names the status
 	return rejectionError(node, response.StatusCode, text)

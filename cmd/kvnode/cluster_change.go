@@ -48,7 +48,7 @@ func asChangeCommand(command *cobra.Command, env environment, change changeFunc)
 		if c.timeout <= 0 {
 			return usagef("--timeout must be positive, got %v", c.timeout)
 		}
-		if c.adminClient, err = connectAdminClient(cmd.Context(), settingSource{cmd, env.getenv}, true); err != nil {
+		if c.adminClient, err = connectAdminClient(cmd.Context(), settingSource{cmd, env.getenv}); err != nil {
 			return err
 		}
 		if err := change(cmd.Context(), c, args); err != nil {

@@ -103,11 +103,10 @@ func newExportRequest(settings settingSource, env environment, addressOrURL, pre
 		return nil, err
 	}
 	request := &snapshotRequest{
-		env:      env,
-		web:      web,
-		nodes:    []string{url},
-		prefix:   prefix,
-		fallback: "run export with the kvnode program of that release",
+		env:    env,
+		web:    web,
+		nodes:  []string{url},
+		prefix: prefix,
 	}
 	if consistency == client.Strong {
 		request.ifStale = "pass --consistency default"

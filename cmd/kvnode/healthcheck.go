@@ -77,11 +77,7 @@ func localNodeDialAddress(s settingSource) (string, error) {
 }
 
 func checkHealth(ctx context.Context, nc *nodeClient, address string) error {
-	end := time.Now().Add(healthTimeout)
-	status, _, reason, err := nc.get(ctx, address, "/startupz", time.Until(end))
-	if status == http.StatusNotFound { // releases before 0.3.0 do not have /startupz
-		status, _, reason, err = nc.get(ctx, address, "/healthz", time.Until(end))
-	}
+	status, _, reason, err := nc.get(ctx, address, "/startupz", healthTimeout)
 	switch {
 	case err != nil:
 		return err

@@ -145,7 +145,7 @@ func (s settingSource) consistency(stderr io.Writer) (client.Consistency, error)
 	if s.hasFlagValue(consistencyFlag) {
 		return "", usagef("%s must be strong, default or available, got %.100q", name, text)
 	}
-	// Release 0.5.0 ignores the variable, and other programs use the same name.
+	// Other programs use a variable of the same name.
 	fmt.Fprintf(stderr, "warning: ignoring %s, because %.100q is not strong, default or available\n", name, text)
 	return "", nil
 }

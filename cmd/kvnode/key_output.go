@@ -17,7 +17,7 @@ import (
 
 const printRevisionFlag = "print-revision"
 
-var errNoRevision = errors.New("the response has no revision; keys have revisions once all nodes run release 0.7.0")
+var errNoRevision = errors.New("the response has no revision; check that no proxy drops the headers Prefer and Sequitur-Revision")
 
 // keyPrinter prints keys and values. out keeps the first write error until it is flushed.
 type keyPrinter struct {

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -68,20 +67,12 @@ func (w *watchCommand) checkArguments(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
+// run prints the changes until ctx ends. It returns an error if the watch does not start in time.
 func (w *watchCommand) run(ctx context.Context, args []string) error {
-	if !w.prefix {
-		err := w.watch(ctx, client.WatchConfig{Keys: args}, args)
-		// Before release 0.7.0, a key can be watched only as a prefix.
-		outdated := errors.Is(err, client.Invalid) && strings.Contains(err.Error(), "needs release")
-		if !outdated || len(args) > 1 {
-			return err
-		}
+	config := client.WatchConfig{Keys: args}
+	if w.prefix {
+		config = client.WatchConfig{Prefix: args[0]}
 	}
-	return w.watch(ctx, client.WatchConfig{Prefix: args[0]}, args)
-}
-
-// watch prints the changes until ctx ends. It returns an error if the watch does not start in time.
-func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, args []string) error {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	config.Position = w.position
@@ -115,9 +106,7 @@ func (w *watchCommand) watch(ctx context.Context, config client.WatchConfig, arg
 			if w.revisions && revision == "" && !c.Deleted {
 				return errNoRevision
 			}
-			if w.prefix || config.Keys != nil || c.Key == args[0] {
-				step.changes = append(step.changes, watchedChange{c, revision})
-			}
+			step.changes = append(step.changes, watchedChange{c, revision})
 		}
 		if w.resumable {
 			w.printStep(step, watcher.StepPosition())

@@ -170,16 +170,15 @@ func TestVersionAndHelp(t *testing.T) {
 }
 
 func TestHealthcheck(t *testing.T) {
-	status, earlier := http.StatusOK, false
+	status := http.StatusOK
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case earlier && r.URL.Path == "/healthz", !earlier && r.URL.Path == "/startupz":
-			w.WriteHeader(status)
-			if status == http.StatusServiceUnavailable {
-				_, _ = io.WriteString(w, `{"error":"This node is copying its shard from other nodes"}`)
-			}
-		default:
+		if r.URL.Path != "/startupz" {
 			w.WriteHeader(http.StatusNotFound)
+			return
+		}
+		w.WriteHeader(status)
+		if status == http.StatusServiceUnavailable {
+			_, _ = io.WriteString(w, `{"error":"This node is copying its shard from other nodes"}`)
 		}
 	}))
 	defer server.Close()
@@ -195,10 +194,6 @@ func TestHealthcheck(t *testing.T) {
 	want := "kvnode: " + address + " is not ready yet: This node is copying its shard from other nodes\n"
 	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || stderr != want {
 		t.Errorf("%d %s", code, stderr)
-	}
-	status, earlier = http.StatusOK, true
-	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitOK {
-		t.Errorf("a node of an earlier release: %d %s", code, stderr)
 	}
 	status = http.StatusTeapot
 	if code, _, stderr := execute(ctx, nil, "healthcheck", address); code != exitFailed || stderr != "kvnode: "+address+" returned HTTP status 418\n" {

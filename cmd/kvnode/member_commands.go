@@ -45,7 +45,7 @@ func newTableCommand(env environment, short string, table func(*httpnode.Status)
 		Short: short,
 		Args:  exactArgs(0, "list takes no arguments, and connects to --endpoints"),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := connectAdminClient(cmd.Context(), settingSource{cmd, env.getenv}, false)
+			c, err := connectAdminClient(cmd.Context(), settingSource{cmd, env.getenv})
 			if err != nil {
 				return err
 			}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
@@ -146,34 +145,6 @@ func TestReshardWaitsForLocations(t *testing.T) {
 	c.start(t, 3, "PHYSICAL_HOST=")
 	c.command(t, 0, "shard reshard 2", exitOK, "has not reported its zone or host")
 	c.wantMembers(t, 0, "serving:4")
-}
-
-// TestCommandsWithTheRelease begins with an earlier release, and upgrades one node, and then the others.
-func TestCommandsWithTheRelease(t *testing.T) {
-	released := releasedProgram(t)
-	if releasedNumber() != release.V060 {
-		t.Skip("this test is for the last release without plans")
-	}
-	t.Parallel()
-	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 4), "SHARD_COUNT=2", "SHARD_REPLICAS=3")
-	c.launch = released
-	c.startAll(t)
-	c.launch = nil
-	upgrade := func(i int) {
-		terminate(t, c.Nodes[i])
-		c.start(t, i)
-		c.waitReady(t, i)
-	}
-	c.command(t, 0, "shard list", exitOK, "2 of 2")
-	c.command(t, 0, "shard reshard 1", exitFailed, "runs a release before 0.7.0")
-	upgrade(1)
-	c.command(t, 0, "shard replicas 2", exitFailed, "refused: ", "0.7.0")
-	c.command(t, 0, "shard reshard 1", exitOK)
-	c.command(t, 0, "member remove $3", exitOK)
-	c.wantMembers(t, 1, "serving:3")
-	upgrade(0)
-	upgrade(2)
-	wantStatus(t, c.Addresses[0], exitOK, "1 shard of 3 replicas")
 }
 
 func TestResolveMembers(t *testing.T) {

@@ -291,9 +291,8 @@ const secretHint = "specify a client secret with --certs-dir DIR or --client-sec
 // accessHints maps a node's "access denied" error messages to advice on which flags to use. Each key is the part of a
 // message before its first colon.
 var accessHints = map[string]string{
-	"This node speaks TLS":             "specify its CA certificate with --certs-dir DIR or --tls-ca FILE",
-	"Authentication required":          secretHint,
-	"Clients have to say who they are": secretHint, // the wording of releases up to 0.4.0
+	"This node speaks TLS":    "specify its CA certificate with --certs-dir DIR or --tls-ca FILE",
+	"Authentication required": secretHint,
 }
 
 var errNoSecret = errors.New("Authentication required: " + secretHint) //nolint:staticcheck // it quotes a node

@@ -98,8 +98,6 @@ func requestSetAside(cmd *cobra.Command, env environment, method, address, query
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%s %w", url, err)
-	case response.StatusCode == http.StatusNotFound:
-		return nil, fmt.Errorf("%s is not a node of release 0.7.0 or later; upgrade it first", url)
 	case response.StatusCode != http.StatusOK:
 		return nil, rejectionError(url, response.StatusCode, body)
 	}

@@ -146,7 +146,7 @@ func newReplicasCommand(env environment) *cobra.Command {
 		Use:   "replicas COUNT",
 		Short: "Keep COUNT replicas of each shard",
 		Long: `replicas sets the cluster's replica count, which overrides --shard-replicas. Spares then copy the shards that have fewer
-replicas, and surplus replicas become spares. All members must run release 0.7.0 or later.`,
+replicas, and surplus replicas become spares.`,
 		Args: countArgument(&change.Count, view.MaxReplicaCount),
 	}
 	command.Flags().BoolVar(&change.Force, "force", false, "set the count even if the cluster cannot reach it now")

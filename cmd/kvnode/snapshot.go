@@ -28,7 +28,6 @@ type snapshotRequest struct {
 	web         *http.Client
 	nodes       []string // base URLs, which the attempts use in turn
 	prefix      string
-	fallback    string // advice for a node that is too old to serve snapshots
 	ifStale     string // advice with which to reject a snapshot that may lack acknowledged writes; "" accepts it
 	withRecords bool   // request the idempotency records too
 	reached     bool   // a node has responded, so a failure may be temporary
@@ -78,7 +77,7 @@ func (r *snapshotRequest) downloadOnce(ctx context.Context, node string, sink en
 	if err != nil {
 		return invalidRequestError{err}
 	}
-	if r.withRecords { // not a query parameter, because release 0.5.0 rejects unknown ones
+	if r.withRecords {
 		request.Header.Set("Prefer", backup.PreferRecords)
 	}
 	response, err := r.web.Do(request)
@@ -88,8 +87,6 @@ func (r *snapshotRequest) downloadOnce(ctx context.Context, node string, sink en
 	defer response.Body.Close()
 	r.reached = true
 	switch status := response.StatusCode; {
-	case status == http.StatusNotFound:
-		return invalidRequestError{fmt.Errorf("%s does not serve snapshots, which need release 0.5.0; if kvnode status shows an earlier release, %s", node, r.fallback)}
 	case isTemporaryStatus(status):
 		return backupResponseError(node, response)
 	case status != http.StatusOK:

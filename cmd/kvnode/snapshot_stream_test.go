@@ -134,17 +134,6 @@ func restoredValues(t *testing.T, path string) (values []string) {
 	return values
 }
 
-func TestSnapshotOfEarlierRelease(t *testing.T) {
-	node := httptest.NewServer(http.NotFoundHandler())
-	defer node.Close()
-	address := node.Listener.Addr().String()
-	for advice, args := range map[string][]string{"kvnode program of that release": {"export", address}, "omit --cluster": {"backup", "--cluster", address, "-"}} {
-		if _, stderr := command(t, exitFailed, args...); !strings.Contains(stderr, advice) {
-			t.Errorf("%v: got %q, want %q", args, stderr, advice)
-		}
-	}
-}
-
 func TestProgressWithoutTerminal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var stderr strings.Builder

@@ -49,7 +49,7 @@ Columns:
   replicas behind  the number of peers that have not confirmed all of this node's writes; 0 in an idle cluster.
                    A peer that is down counts until it returns or is deleted
   waiting          the number of requests that are waiting for their causal dependencies or for another node
-  release          the node's release, or "earlier" for a release before 0.4.0
+  release          the node's release
   note             roles and faults; the lag, which is how long the node has lacked a write that another replica has;
                    and the progress and time left of a catch-up or restore. "leader" marks the leader of the cluster's
                    voters, which decide changes of members and shards; a "shard leader" orders its shard's commands`,
@@ -123,7 +123,7 @@ type nodeStatus struct {
 	Up      bool             `json:"up"`             // according to the first node contacted
 	Silent  uint64           `json:"silent-seconds"` // time since the first node last heard from this member
 	Missing uint64           `json:"missing"`        // unconfirmed writes; the maximum over all peers
-	Release string           `json:"release"`        // "earlier" before 0.4.0; empty if unknown
+	Release string           `json:"release"`        // empty if unknown
 	Zone    string           `json:"zone,omitempty"`
 	Region  string           `json:"region,omitempty"`
 	Host    string           `json:"physical-host,omitempty"`
@@ -213,7 +213,7 @@ func (s *clusterStatus) aggregateNodeReports() {
 		node := &s.Nodes[i]
 		node.Missing = missing[node.Address]
 		if node.Status != nil {
-			node.Release = cmp.Or(node.Status.Release, "earlier")
+			node.Release = node.Status.Release
 		}
 		s.Serving = s.Serving && node.isServingAndReady()
 	}

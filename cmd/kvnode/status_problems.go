@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
@@ -173,7 +172,7 @@ func spareWarnings(nodes []nodeStatus) (warnings []string) {
 		owner := &nodes[at]
 		remedy := "give it the same --max-memory"
 		if ejectsValues(owner.Status) && !ejectsValues(spare.Status) {
-			remedy = "it keeps all values in memory, so give it a --data-dir and the same release and --max-memory"
+			remedy = "it keeps all values in memory, so give it a --data-dir and the same --max-memory"
 		}
 		warnings = append(warnings, fmt.Sprintf("the spare %s has room for %d MiB, but shard %s takes %d MiB at %s; %s",
 			spare.Address, spare.Status.Most>>20, owner.Shard, memoryNeededAt(spare.Status, owner.Status)>>20, owner.Address, remedy))
@@ -182,9 +181,7 @@ func spareWarnings(nodes []nodeStatus) (warnings []string) {
 }
 
 // ejectsValues reports whether a node keeps values only on disk when its memory is short.
-func ejectsValues(s *httpnode.Status) bool {
-	return s.Most > 0 && !s.Volatile && release.Parse(s.Release) >= release.V070
-}
+func ejectsValues(s *httpnode.Status) bool { return s.Most > 0 && !s.Volatile }
 
 // isTooSmallFor reports whether the data of owner exceeds the memory of spare, and fits worse there than at owner.
 func isTooSmallFor(spare, owner *httpnode.Status) bool {

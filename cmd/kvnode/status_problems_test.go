@@ -12,7 +12,7 @@ import (
 func TestStatusMergesProblems(t *testing.T) {
 	type problem = httpnode.ProblemStatus
 	node := func(address string, problems ...problem) nodeStatus {
-		return nodeStatus{Address: address, Shard: "1", Up: true, Status: &httpnode.Status{Serving: true, Release: "0.6.0", Problems: problems, SlowestSync: 1.5004}}
+		return nodeStatus{Address: address, Shard: "1", Up: true, Status: &httpnode.Status{Serving: true, Release: "0.7.0", Problems: problems, SlowestSync: 1.5004}}
 	}
 	s := &clusterStatus{Serving: true, Cluster: "1", Nodes: []nodeStatus{
 		node("a:1",
@@ -32,9 +32,9 @@ func TestStatusMergesProblems(t *testing.T) {
 			problem{Kind: core.ProblemNoQuorum, Shard: "1", Text: "quorum at c"}),
 	}}
 	s.aggregateNodeReports()
-	want := `  1      a:1   yes  0     0                0        0.6.0    no quorum
-  1      b:1   yes  0     0                0        0.6.0    slow disk: syncs take up to 1.5s
-  1      c:1   yes  0     0                0        0.6.0    no quorum
+	want := `  1      a:1   yes  0     0                0        0.7.0    no quorum
+  1      b:1   yes  0     0                0        0.7.0    slow disk: syncs take up to 1.5s
+  1      c:1   yes  0     0                0        0.7.0    no quorum
 problem (broken-link): a-c at a
 problem (failing-commands): shard 1 at a; they also fail at c:1
 problem (failing-commands): shard 2 at b
@@ -89,9 +89,9 @@ func TestStatusAllowsCanaryForADay(t *testing.T) {
 		want                 int
 	}{{30 * day, day - 1, 0}, {60, 30 * day, 0}, {30 * day, day, 1}} {
 		s := &clusterStatus{Nodes: []nodeStatus{
-			{Address: "a:1", Status: &httpnode.Status{Release: "0.5.0", Uptime: test.oldUptime}},
-			{Address: "b:1", Status: &httpnode.Status{Release: "0.6.0", Uptime: test.newUptime}},
-			{Address: "c:1", Status: &httpnode.Status{Release: "0.6.0", Uptime: test.newUptime}},
+			{Address: "a:1", Status: &httpnode.Status{Release: "0.7.0", Uptime: test.oldUptime}},
+			{Address: "b:1", Status: &httpnode.Status{Release: "0.8.0", Uptime: test.newUptime}},
+			{Address: "c:1", Status: &httpnode.Status{Release: "0.8.0", Uptime: test.newUptime}},
 		}}
 		if s.aggregateNodeReports(); len(s.Problems) != test.want {
 			t.Errorf("%+v: got %v", test, s.Problems)
@@ -116,19 +116,18 @@ func TestStatusWarnsOfSmallSpare(t *testing.T) {
 
 func TestSpareWarningsWithColdValues(t *testing.T) {
 	const mib = 1 << 20
-	onDisk := httpnode.Status{Release: "0.7.0", Most: 100 * mib, Live: 10 * mib, ResidentValueBytes: 80 * mib, ColdValueBytes: 200 * mib}
-	inMemory := httpnode.Status{Release: "0.7.0", Most: 100 * mib, Live: 90 * mib, ResidentValueBytes: 80 * mib, Volatile: true}
+	onDisk := httpnode.Status{Most: 100 * mib, Live: 10 * mib, ResidentValueBytes: 80 * mib, ColdValueBytes: 200 * mib}
+	inMemory := httpnode.Status{Most: 100 * mib, Live: 90 * mib, ResidentValueBytes: 80 * mib, Volatile: true}
 	const allValues = "takes 290 MiB at a:1; it keeps all values in memory"
 	for name, test := range map[string]struct {
 		owner, spare httpnode.Status
 		want         string
 	}{
-		"the keys fit":              {onDisk, httpnode.Status{Release: "0.7.0", Most: 20 * mib}, ""},
-		"the keys do not fit":       {onDisk, httpnode.Status{Release: "0.7.0", Most: 5 * mib}, "takes 10 MiB at a:1; give it"},
-		"the spare has no disk":     {onDisk, httpnode.Status{Release: "0.7.0", Most: 100 * mib, Volatile: true}, allValues},
-		"the spare runs 0.6.0":      {onDisk, httpnode.Status{Release: "0.6.0", Most: 100 * mib}, allValues},
-		"all values fit":            {onDisk, httpnode.Status{Release: "0.6.0", Most: 300 * mib}, ""},
-		"only the spare has a disk": {inMemory, httpnode.Status{Release: "0.7.0", Most: 20 * mib}, ""},
+		"the keys fit":              {onDisk, httpnode.Status{Most: 20 * mib}, ""},
+		"the keys do not fit":       {onDisk, httpnode.Status{Most: 5 * mib}, "takes 10 MiB at a:1; give it"},
+		"the spare has no disk":     {onDisk, httpnode.Status{Most: 100 * mib, Volatile: true}, allValues},
+		"all values fit":            {onDisk, httpnode.Status{Most: 300 * mib, Volatile: true}, ""},
+		"only the spare has a disk": {inMemory, httpnode.Status{Most: 20 * mib}, ""},
 	} {
 		test.spare.ReplaceAfter = 60
 		got := strings.Join(spareWarnings([]nodeStatus{

@@ -100,12 +100,8 @@ func formatAge(seconds int64) string {
 // upgradeWarnings names the members that have to be upgraded.
 func (s *clusterStatus) upgradeWarnings() (warnings []string) {
 	if len(s.UpgradeWaitsFor) > 0 {
-		consequence := ""
-		if !release.Parse(s.MinRelease).Enables(release.ShardLogs) {
-			consequence = ", so writes that need a quorum can fail"
-		}
-		warnings = append(warnings, fmt.Sprintf("the upgrade is incomplete%s; start %s with release %v",
-			consequence, strings.Join(s.UpgradeWaitsFor, ", "), release.Current))
+		warnings = append(warnings, fmt.Sprintf("the upgrade is incomplete; start %s with release %v",
+			strings.Join(s.UpgradeWaitsFor, ", "), release.Current))
 	}
 	for _, n := range s.Nodes {
 		if n.Status != nil && release.Parse(n.Release) < release.Parse(s.MinRelease) {

@@ -18,7 +18,7 @@ func findClusterStatus(ctx context.Context, settings settingSource, args []strin
 	if unusable == nil || settings.hasFlagValue(endpointsFlag) {
 		return report, unusable
 	}
-	// Release 0.4.0 ignores the variable, and other programs use the same name.
+	// Other programs use a variable of the same name.
 	report, err := fetchStatusOfTarget(ctx, settings, nil)
 	switch {
 	case err == nil:

@@ -56,27 +56,27 @@ func TestTable(t *testing.T) {
 	s := &clusterStatus{Cluster: "7f3a000000000000", Epoch: 4, Shards: 2, Leader: "10.10.0.2:8085", Reshard: httpnode.ReshardStatus{Phase: "copying", Moved: 1204, ToMove: 9000}, Nodes: []nodeStatus{
 		{Address: "j:1", State: "invited"},
 		{Address: "10.10.0.2:8085", Shard: "1", State: "serving", Up: true, Status: &httpnode.Status{
-			Serving: true, Keys: 301204, Waiting: 2, Copying: true, LeadsShard: true,
+			Release: "0.7.0", Serving: true, Keys: 301204, Waiting: 2, Copying: true, LeadsShard: true,
 			Members: []httpnode.MemberStatus{{Address: "x:1"}, {Address: "10.10.0.5:8085", Unconfirmed: 1204}, {Address: "i:1"}},
 		}},
 		{Address: "h:1", State: "unassigned", Up: true, Status: &httpnode.Status{
-			Obstacle: "it lost its memory", Tombstones: 1500, KeptFor: "10.10.0.5:8085", KeptWhy: "is down",
+			Release: "0.7.0", Obstacle: "it lost its memory", Tombstones: 1500, KeptFor: "10.10.0.5:8085", KeptWhy: "is down",
 		}},
 		{Address: "10.10.0.5:8085", Shard: "2", State: "serving", Silent: 7200},
 		{Address: "k:1", Shard: "10", State: "learning", Up: true, Status: &httpnode.Status{
-			Serving: true, ClockLead: 172800, Members: []httpnode.MemberStatus{{Address: "10.10.0.5:8085", Unconfirmed: 3}},
+			Release: "0.7.0", Serving: true, ClockLead: 172800, Members: []httpnode.MemberStatus{{Address: "10.10.0.5:8085", Unconfirmed: 3}},
 		}},
 		{Address: "i:1", Shard: "2", State: "leaving", Up: true, Error: "no answer"},
 	}}
 	s.aggregateNodeReports()
 	want := `cluster 7f3a000000000000 epoch 4, 6 nodes, 2 shards, leader 10.10.0.2:8085        reshard: copying, 1,204 of 9,000 keys
   shard  node            up   keys     replicas behind  waiting  release  note
-  1      10.10.0.2:8085  yes  301,204  1                2        earlier  leader; shard leader; catching up
+  1      10.10.0.2:8085  yes  301,204  1                2        0.7.0    leader; shard leader; catching up
   2      10.10.0.5:8085  no   –        –                –        –        down 2 h; at least 1,204 writes behind
   2      i:1             yes  –        –                –        –        leaving; no answer
-  10     k:1             yes  0        1                0        earlier  learning; clock 2 d behind the newest write
+  10     k:1             yes  0        1                0        0.7.0    learning; clock 2 d behind the newest write
   –      j:1             no   –        –                –        –        never seen
-  –      h:1             yes  0        0                0        earlier  spare; it lost its memory; keeping 1,500 tombstones: 10.10.0.5:8085 is down
+  –      h:1             yes  0        0                0        0.7.0    spare; it lost its memory; keeping 1,500 tombstones: 10.10.0.5:8085 is down
 `
 	var plain, coloured bytes.Buffer
 	if err := printStatus(&plain, s, false); err != nil || plain.String() != want {
@@ -98,10 +98,10 @@ func TestTable(t *testing.T) {
 
 func TestStatusNamesOutdatedNodes(t *testing.T) {
 	for want, upgraded := range map[string]*httpnode.Status{
-		"start old:1 with release":                                     {Release: "0.5.0", MinRelease: "0.4.0", UpgradeWaitsFor: []string{"old:1"}},
-		"rejects old:1, whose release is too old; upgrade it to 0.5.0": {Release: "0.5.0", MinRelease: "0.5.0"},
+		"start old:1 with release":                                     {Release: "0.8.0", MinRelease: "0.7.0", UpgradeWaitsFor: []string{"old:1"}},
+		"rejects old:1, whose release is too old; upgrade it to 0.8.0": {Release: "0.8.0", MinRelease: "0.8.0"},
 	} {
-		s := &clusterStatus{Cluster: "1", Nodes: []nodeStatus{{Address: "old:1", Status: &httpnode.Status{Release: "0.4.0"}}, {Address: "new:1", Status: upgraded}}}
+		s := &clusterStatus{Cluster: "1", Nodes: []nodeStatus{{Address: "old:1", Status: &httpnode.Status{Release: "0.7.0"}}, {Address: "new:1", Status: upgraded}}}
 		s.aggregateNodeReports()
 		var out strings.Builder
 		if err := printStatus(&out, s, false); err != nil || !strings.Contains(out.String(), want) || strings.Count(out.String(), "warning:") != 1 {

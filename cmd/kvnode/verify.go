@@ -245,10 +245,7 @@ func requestVerification(ctx context.Context, client *http.Client, method, baseU
 		httpnode.VerificationStatus
 		Error string `json:"error"`
 	}
-	switch err := json.Unmarshal(text, &body); {
-	case response.StatusCode == http.StatusNotFound:
-		return nil, errors.New("runs a release before 0.6.0")
-	case err != nil || response.StatusCode != http.StatusOK:
+	if json.Unmarshal(text, &body) != nil || response.StatusCode != http.StatusOK {
 		reason, _ := explainAccessDenial(response.StatusCode, body.Error)
 		return nil, fmt.Errorf("responded with %d: %s", response.StatusCode, reason)
 	}

@@ -15,7 +15,7 @@ const unreadablePatience = 8 * time.Second
 
 // diskVerification is the progress and the result of the check of one member's files.
 type diskVerification struct {
-	Checked  bool     `json:"checked"` // false if the node has no disk, runs a release before 0.7.0, or did not finish
+	Checked  bool     `json:"checked"` // false if the node has no disk, or did not finish
 	Damaged  []string `json:"damaged,omitempty"`
 	Repaired []string `json:"repaired,omitempty"`
 	Earlier  []string `json:"repaired-earlier,omitempty"`

@@ -84,10 +84,10 @@ func TestVerifyReportsItsResult(t *testing.T) {
 		code   int
 		want   string
 	}{
-		"repairs":     {200, `{"repaired":4,"keys":["old","b\u001b[0m","","a"],` + fmt.Sprintf(progress, 0) + `}`, exitDiffered, "now agrees with 1 other replica\n  repaired: 3 keys\n    a\n"},
-		"restart":     {200, `{"repaired":0}`, exitFailed, "restarted during the comparison"},
-		"obstacle":    {200, `{"repaired":1,"obstacle":"no room"}`, exitFailed, "cannot compare: no room"},
-		"old release": {404, `{}`, exitFailed, "runs a release before 0.6.0"},
+		"repairs":   {200, `{"repaired":4,"keys":["old","b\u001b[0m","","a"],` + fmt.Sprintf(progress, 0) + `}`, exitDiffered, "now agrees with 1 other replica\n  repaired: 3 keys\n    a\n"},
+		"restart":   {200, `{"repaired":0}`, exitFailed, "restarted during the comparison"},
+		"obstacle":  {200, `{"repaired":1,"obstacle":"no room"}`, exitFailed, "cannot compare: no room"},
+		"rejection": {404, `{"error":"no such path"}`, exitFailed, "responded with 404: no such path"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
