@@ -142,8 +142,13 @@ func TestBugsApply(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	source, err := planted.ReadSource(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
 	for _, bug := range bugs {
-		if _, err := planted.Overlay(root, bug.File, t.TempDir()); err != nil {
+		if _, err := source.Overlay(bug.File, dir); err != nil {
 			t.Error(err)
 		}
 		shows := bug.Capsule()

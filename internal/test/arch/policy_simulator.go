@@ -161,7 +161,7 @@ var simulatorPolicies = []packagePolicy{
 		},
 	},
 	{packages: "./internal/stack/...", allow: []string{"./client", "./httpnode/backup", "./internal/kvsim/oracle", "./internal/stack/remote"}},
-	{packages: "./cmd/simulate/planted", allow: []string{"./internal/tools/planted"}, testAllow: []string{"./internal/kvsim/invariants"}, never: portable},
+	{packages: "./cmd/simulate/planted", testAllow: []string{"./internal/kvsim/invariants", "./internal/tools/planted"}, never: portable},
 	{
 		packages: "./cmd/simulate/...",
 		allow: append([]string{

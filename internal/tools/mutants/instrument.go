@@ -83,6 +83,7 @@ func (t *sourceTree) instrumentForSearch(mutants []mutant) map[string]string {
 func (t *sourceTree) instrument(isBaseline bool, includes func(number int) bool) ([]mutant, map[string]string) {
 	var mutants []mutant
 	texts := make(map[string]string)
+	seen := make(map[string]int)
 	for _, file := range t.files {
 		m := &mutator{
 			set:        file.pkg.Fset,
@@ -93,7 +94,7 @@ func (t *sourceTree) instrument(isBaseline bool, includes func(number int) bool)
 			first:      len(mutants) + 1,
 			isBaseline: isBaseline,
 			includes:   includes,
-			seen:       make(map[string]int),
+			seen:       seen,
 		}
 		for _, d := range file.syntax.Decls {
 			f, ok := d.(*ast.FuncDecl)

@@ -62,7 +62,7 @@ func Main() {
 	flag.StringVar(&o.below, "in", "core", "mutate the code in this `directory` and below")
 	flag.StringVar(&o.since, "since", "", "start with the lines changed since this `commit`, and report them separately")
 	flag.StringVar(&o.record, "record", "found/mutants.tsv", "`file` that stores the results between runs; the baseline is stored next to it")
-	flag.StringVar(&o.only, "only", "", "select only the mutants whose names contain this `text`")
+	flag.StringVar(&o.only, "only", "", "select only the mutants whose name or file name contains this `text`")
 	flag.BoolVar(&o.conditions, "conditions", false, "select only the mutants that change a condition")
 	flag.Uint64Var(&o.sample, "sample", 0, "`number` that determines the random order of the mutants")
 	flag.IntVar(&o.count, "count", 0, "select only the first `N` mutants that are not listed as harmless; 0 means all")
@@ -134,7 +134,8 @@ func run(ctx context.Context, o options) error {
 // edit of other code does not reorder it. Harmless mutants are marked, and do not count toward o.count.
 func selectMutants(all []mutant, recent planted.LineRanges, harmless harmlessMutants, o options) []mutant {
 	selected := slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
-		return !strings.Contains(m.name, o.only) || o.conditions && m.original == ""
+		matches := strings.Contains(m.file, o.only) || strings.Contains(m.name, o.only)
+		return !matches || o.conditions && m.original == ""
 	})
 	keys := make(map[int][]byte)
 	for _, m := range selected {

@@ -13,7 +13,7 @@ type mutant struct {
 	number   int    // starts at 1
 	file     string // relative to the module root
 	line     int
-	name     string // file, function and edit; stable when other mutants are added or removed
+	name     string // function and edit; stable when code moves, and when other mutants are added or removed
 	harmless string // the reason from harmless.txt, or ""
 
 	original, mutated string // the whole condition; "" if the mutant does not change one
@@ -31,8 +31,8 @@ type mutator struct {
 	first      int                   // number of the first mutant
 	isBaseline bool                  // the code is to record which mutants are triggered, and never turns one on
 	includes   func(number int) bool // selects the mutants for which the code is edited
-	function   string
-	seen       map[string]int // how often each mutant name has occurred
+	function   string                // "Function" or "Type.Method"
+	seen       map[string]int        // how often each mutant name has occurred, in any file
 	found      []mutant
 	edits      textEdits
 	stack      []ast.Node
@@ -41,6 +41,10 @@ type mutator struct {
 // mutateFunc adds the mutants of a function.
 func (m *mutator) mutateFunc(f *ast.FuncDecl) {
 	m.function = f.Name.Name
+	if f.Recv != nil {
+		receiver, _, _ := strings.Cut(m.sourceText(f.Recv.List[0].Type), "[")
+		m.function = strings.TrimPrefix(receiver, "*") + "." + m.function
+	}
 	ast.Inspect(f.Body, func(n ast.Node) bool {
 		if n == nil {
 			m.stack = m.stack[:len(m.stack)-1]
@@ -225,7 +229,7 @@ func (m *mutator) registerMutant(n ast.Node, description string) int {
 	if runes := []rune(text); len(runes) > maxExprLen {
 		text = string(runes[:maxExprLen]) + "…"
 	}
-	name := fmt.Sprintf("%s %s: %s%s", m.path, m.function, description, text)
+	name := fmt.Sprintf("%s: %s%s", m.function, description, text)
 	m.seen[name]++
 	if m.seen[name] > 1 {
 		name += fmt.Sprintf(" (%d)", m.seen[name])

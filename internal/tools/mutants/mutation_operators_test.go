@@ -6,6 +6,8 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,7 +20,7 @@ import (
 func TestRules(t *testing.T) {
 	for name, c := range map[string]struct {
 		body string
-		want []string // names of the mutants, without file and function
+		want []string // names of the mutants, without the function
 	}{
 		"statements":       {"n++; x := n; n = x; _ = x", []string{"without n++", "without n = x"}},
 		"returns":          {"for { if n > 0 { return }; n++; continue }", []string{"not n > 0", "or equal: n > 0", "without return", "without n++", "without continue"}},
@@ -42,7 +44,7 @@ func TestRules(t *testing.T) {
 			text, found := changeBody(t, c.body, false)
 			var names []string
 			for _, m := range found {
-				names = append(names, strings.TrimPrefix(m.name, "x.go main: "))
+				names = append(names, strings.TrimPrefix(m.name, "main: "))
 			}
 			if !slices.Equal(names, c.want) {
 				t.Errorf("%q has the mutants\n%q, want\n%q", c.body, names, c.want)
@@ -72,7 +74,7 @@ func TestConditions(t *testing.T) {
 		{"a && func() bool { n = 2; return b }()", "without part a", "func() bool { n = 2; return b }()", ""},
 	} {
 		text, found := changeBody(t, "if "+c.condition+" {}", true)
-		i := slices.IndexFunc(found, func(m mutant) bool { return m.name == "x.go main: "+c.name })
+		i := slices.IndexFunc(found, func(m mutant) bool { return m.name == "main: "+c.name })
 		if i < 0 {
 			t.Fatalf("%q has no mutant %q", c.condition, c.name)
 		}
@@ -151,7 +153,8 @@ func checkTypes(t *testing.T, text string) (*token.FileSet, *ast.File, *types.In
 	return set, file, info
 }
 
-// TestHarmlessMutantsExist checks that harmless.txt is updated when files and functions are renamed.
+// TestHarmlessMutantsExist checks that harmless.txt is updated when functions are renamed, and that none of its
+// names fits the code of two packages.
 func TestHarmlessMutantsExist(t *testing.T) {
 	tier.Slow(t)
 	root, err := filepath.Abs("../../..")
@@ -168,8 +171,14 @@ func TestHarmlessMutantsExist(t *testing.T) {
 	}
 	mutants, _ := tree.instrumentForBaseline()
 	for i := range all {
-		if !slices.ContainsFunc(mutants, func(m mutant) bool { return all[i:i+1].reason(m.name) != "" }) {
-			t.Errorf("no mutant is called %q", all[i].name)
+		packages := make(map[string]bool)
+		for _, m := range mutants {
+			if all[i:i+1].reason(m.name) != "" || strings.HasPrefix(m.name, all[i].name+" (") {
+				packages[path.Dir(m.file)] = true
+			}
+		}
+		if len(packages) != 1 {
+			t.Errorf("the mutant %q is in the packages %v, want exactly one", all[i].name, slices.Sorted(maps.Keys(packages)))
 		}
 	}
 }

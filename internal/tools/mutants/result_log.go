@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -74,8 +75,8 @@ func (r *resultLog) add(m mutant, result detectionResult) error {
 // harmlessMutants holds the names, or name prefixes, of mutants that cannot harm a client, with the reasons.
 type harmlessMutants []struct{ name, why string }
 
-// readHarmlessMutants parses a list of harmless mutants. Each entry is a line with a name, or a prefix followed by *,
-// and then the reason on indented lines.
+// readHarmlessMutants parses a list of harmless mutants. An entry has one or more lines with a name, or with a prefix
+// followed by *, and then the reason on indented lines.
 func readHarmlessMutants(name string) (harmlessMutants, error) {
 	file, err := os.Open(name)
 	if err != nil {
@@ -95,10 +96,14 @@ func readHarmlessMutants(name string) (harmlessMutants, error) {
 			last.why = strings.TrimSpace(last.why + " " + strings.TrimSpace(line))
 		}
 	}
-	for _, r := range all {
-		if r.why == "" {
+	for i, r := range slices.Backward(all) {
+		if r.why != "" {
+			continue
+		}
+		if i == len(all)-1 {
 			return nil, fmt.Errorf("%s: the mutant %q needs a reason on the next line", name, r.name)
 		}
+		all[i].why = all[i+1].why
 	}
 	return all, nil
 }

@@ -2,7 +2,6 @@ package planted
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -62,14 +61,17 @@ func List(dir string) (bugs []Bug, constants []string, err error) {
 
 // Read parses the header of a bug file.
 func Read(file string) (Bug, error) {
-	text, err := os.ReadFile(file)
+	header, _, err := readEdit(file)
 	if err != nil {
 		return Bug{}, err
 	}
-	head, _, _ := strings.Cut(string(text), "\nfile ")
-	sentence, rest, _ := strings.Cut(head, "\n")
-	bug := Bug{Name: strings.TrimSuffix(filepath.Base(file), ".txt"), File: file, Sentence: sentence, Scenario: "standard"}
-	for line := range strings.Lines(rest) {
+	bug := Bug{
+		Name:     strings.TrimSuffix(filepath.Base(file), ".txt"),
+		File:     file,
+		Sentence: strings.TrimSpace(header[0]),
+		Scenario: "standard",
+	}
+	for _, line := range header[1:] {
 		switch word, value, _ := strings.Cut(strings.TrimSpace(line), " "); {
 		case word == "rule":
 			bug.Rule = value

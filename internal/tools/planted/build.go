@@ -50,6 +50,7 @@ func compileBinary(ctx context.Context, root, overlay, pkgDir, dir string) (stri
 // Builder builds binaries with planted bugs: one for all bugs that can share a build, and one for each of the others.
 type Builder struct {
 	root, dir string
+	source    *Source
 	shared    *sharedBuild
 	overlay   string // path of the overlay file for the shared build
 
@@ -69,7 +70,10 @@ func NewBuilder(root string, bugs []Bug, dir string) (*Builder, error) {
 		return nil, err
 	}
 	b := &Builder{root: root, dir: dir, built: make(map[string]func() (string, error)), clean: make(map[string]func() error)}
-	if b.shared, err = newSharedBuild(root, bugs); err != nil {
+	if b.source, err = ReadSource(root); err != nil {
+		return nil, err
+	}
+	if b.shared, err = newSharedBuild(b.source, bugs); err != nil {
 		return nil, err
 	}
 	b.overlay, err = b.shared.writeOverlay(root, module, dir)
@@ -103,7 +107,7 @@ func (b *Builder) buildOnce(ctx context.Context, bug *Bug, pkgDir string) (strin
 			return "", err
 		}
 		var err error
-		if overlay, err = Overlay(b.root, bug.File, dir); err != nil {
+		if overlay, err = b.source.Overlay(bug.File, dir); err != nil {
 			return "", err
 		}
 	}

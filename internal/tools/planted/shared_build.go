@@ -53,10 +53,10 @@ type functionBody struct {
 	hasLabels  bool // labels cannot be duplicated within a function
 }
 
-func newSharedBuild(root string, bugs []Bug) (*sharedBuild, error) {
+func newSharedBuild(source *Source, bugs []Bug) (*sharedBuild, error) {
 	t := &sharedBuild{files: make(map[string]*sourceFile), included: make(map[string]bool)}
 	for _, bug := range bugs {
-		changed, err := applyEditFile(root, bug.File)
+		changed, err := source.apply(bug.File)
 		if err != nil {
 			return nil, err
 		}

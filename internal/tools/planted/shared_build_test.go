@@ -3,8 +3,6 @@ package planted
 import (
 	"go/parser"
 	"go/token"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -13,23 +11,16 @@ import (
 // with labels, are built separately.
 func TestTogether(t *testing.T) {
 	tree := t.TempDir()
-	write := func(name, text string) string {
-		file := filepath.Join(tree, name)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return file
-	}
-	source := write("a.go", "package a\n\nconst one = 1\n\nfunc f() int { return one }\n\nfunc g() { f() }\n\nfunc h() {\nend:\n\tbreak end\n}\n")
+	source := writeFile(t, tree, "core/a.go", "package a\n\nconst one = 1\n\nfunc f() int { return one }\n\nfunc g() { f() }\n\nfunc h() {\nend:\n\tbreak end\n}\n")
 	bug := func(name, old, replacement string) Bug {
-		return Bug{Name: name, File: write(name+".txt", "x\nfile a.go\nold\n"+old+"\nnew\n"+replacement+"\n")}
+		return Bug{Name: name, File: writeFile(t, tree, name+".txt", "x\nold\n"+old+"\nnew\n"+replacement+"\n")}
 	}
 	bugs := []Bug{
 		bug("two", "func f() int { return one }", "func f() int { return 2 }"), bug("three", "func f() int { return one }", "func f() int { return 3 }"),
 		bug("idle", "func g() { f() }", "func g() { }"), bug("constant", "const one = 1", "const one = 2"),
 		bug("signature", "func g() { f() }", "func g(int) { f() }"), bug("label", "\tbreak end", "\treturn"),
 	}
-	all, err := newSharedBuild(tree, bugs)
+	all, err := newSharedBuild(readSource(t, tree), bugs)
 	if err != nil {
 		t.Fatal(err)
 	}

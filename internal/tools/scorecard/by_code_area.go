@@ -30,9 +30,13 @@ func reportDetectionByCodeArea(ctx context.Context, out io.Writer, scores []bugS
 			return err
 		}
 	}
+	source, err := planted.ReadSource(".")
+	if err != nil {
+		return err
+	}
 	ages, parts := make([]detectionCount, len(releases)+1), make(map[string]detectionCount)
 	for _, s := range scores {
-		file, line, err := planted.EditLocation(".", s.bug.File)
+		file, line, err := source.EditLocation(s.bug.File)
 		if err != nil {
 			return err
 		}
