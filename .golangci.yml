@@ -133,10 +133,6 @@ linters:
     rules:
       - path: _test\.go$
         linters: [exhaustive]
-      # Exported names of earlier releases use the types of this deprecated package.
-      - path: ^core/(deprecated|wire/(leader_lease|.*_test))\.go$
-        text: 'SA1019: .*core/mandate'
-        linters: [staticcheck]
       # Clocks, map iteration and printing are forbidden only in pure code.
       - path-except: ^(core|netsim|checker)/
         linters: [forbidigo]

@@ -34,8 +34,6 @@ BLIND ?=
 # For scorecard: the planted bugs to search for; empty means all.
 BUGS ?=
 
-# The packages that go.mod hides from "./...".
-HIDDEN := ./cmd/simulate/planted/mutants ./cmd/simulate/planted/mutants/on ./cmd/simulate/planted/scorecard ./cmd/tab/store
 # The module in which the benchmarks depend on etcd and NATS.
 PEERS := internal/tools/bench/peers
 
@@ -70,7 +68,7 @@ fmt: $(GOLANGCI) ## format all Go files
 	$(GOLANGCI) fmt
 
 lint: $(GOLANGCI) ## run golangci-lint (installs it on first use)
-	GOGC=200 $(GOLANGCI) run ./... $(HIDDEN)
+	GOGC=200 $(GOLANGCI) run ./...
 	for module in examples/adapters deploy/kubetest $(PEERS); do \
 		GOGC=200 ./scripts/in-module $$module "$(CURDIR)/$(GOLANGCI)" run || exit; \
 	done
@@ -146,12 +144,12 @@ planted: ## check that each planted bug is still detected by its capsule, script
 	go test -count=1 -vet=off -timeout 30m ./cmd/simulate/planted -all
 
 scorecard: ## measure how fast sweeps find the planted bugs (ten minutes; options: cmd/simulate/planted/testdata/README.md)
-	go run ./cmd/simulate/planted/scorecard $(if $(WRITE),-write) $(if $(ROWS),-rows) $(if $(BLIND),-blind $(BLIND)) $(if $(BASE),-base $(BASE)) $(BUGS)
+	go run ./internal/tools/scorecard $(if $(WRITE),-write) $(if $(ROWS),-rows) $(if $(BLIND),-blind $(BLIND)) $(if $(BASE),-base $(BASE)) $(BUGS)
 
 SAMPLE_FLAGS = -conditions -sample $(SAMPLE) -count 60 -seconds 60 -for 24h -tests=false -record found/mutants-sample-$(SAMPLE).tsv
 
 mutants: ## run mutation tests of the core for MINUTES=10, or on SAMPLE=N, and list the survivors; resumes the previous run
-	go run ./cmd/simulate/planted/mutants $(if $(SAMPLE),$(SAMPLE_FLAGS),-for $(MINUTES)m) $(if $(SINCE),-since $(SINCE)) $(OPTIONS)
+	go run ./internal/tools/mutants $(if $(SAMPLE),$(SAMPLE_FLAGS),-for $(MINUTES)m) $(if $(SINCE),-since $(SINCE)) $(OPTIONS)
 
 unreached: ## list the statements of the core that SEEDS=1..3000 of SCENARIO=swarm do not reach
 	go run ./internal/tools/unreached --scenario $(SCENARIO) --seeds $(or $(SEEDS),1..3000) --capsules found

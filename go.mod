@@ -2,14 +2,6 @@ module github.com/sequitur-kv/sequitur
 
 go 1.27.0
 
-// Patterns skip these commands, so that "go install ./cmd/..." installs only the users' programs. They still run by
-// their paths, and their code is in internal/tools.
-ignore (
-	./cmd/simulate/planted/mutants
-	./cmd/simulate/planted/scorecard
-	./cmd/tab/store
-)
-
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/cespare/xxhash/v2 v2.3.0

@@ -120,7 +120,6 @@
 //	stream_violations.go          violations that do not depend on evicted operations
 //	replica_agreement.go          CheckAgreement, which compares the contents of replicas
 //	lost_writes.go                CheckNothingLost, which finds lost writes; lost_writes_explain.go explains them
-//	deprecated.go                 former names, kept for compatibility
 //
 // # Sources
 //

@@ -117,5 +117,4 @@
 //	watch.go, watch_scope.go             Watch; its prefix or keys, and their positions
 //	watch_failover.go, watch_stream.go   choosing a watch's node; reading the event stream
 //	watch_stall.go                       reporting stalls
-//	deprecated.go                        older names
 package client

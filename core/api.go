@@ -265,10 +265,6 @@ type AcceptedWrite struct {
 	Dot     causal.Dot
 	Life    view.IncarnationID // incarnation of the node that received the request from the client
 	Request RequestID          // id of the request at that node
-	// Anew is always nil.
-	//
-	// Deprecated: a node no longer writes a key's current version again.
-	Anew *store.Version
 	// Made is set if the write belongs to an OpChange request or stores an idempotency record. It is the version that
 	// was written, under a system key or a client's key. Request is then zero.
 	Made *store.Version

@@ -50,7 +50,6 @@
 //	status_and_stats.go  accessors and statistics for the shell
 //	wait_status.go       what a request is waiting for
 //	invariants.go        Check, which recomputes derived state
-//	deprecated.go        former names, kept for compatibility
 //
 // The shared state:
 //

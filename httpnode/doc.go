@@ -40,7 +40,6 @@
 //	peer_handler.go       the route for peer messages; the transport is package httpnode/internal/peers
 //	reversed_links.go     serving the connections that this node opens for a peer that cannot open any
 //	recorder.go           starting and ending recordings (--record, --record-rotate)
-//	deprecated.go         older names
 //
 // A request:
 //

@@ -79,13 +79,15 @@ func (m *fakeMachine) Problems() []core.Problem { return m.problems }
 
 func (m *fakeMachine) Verification() core.Verification { return core.Verification{} }
 
-func (m *fakeMachine) Up(member int) bool { return member != m.down }
+func (m *fakeMachine) IsMemberUp(member int) bool { return member != m.down }
 
-func (m *fakeMachine) Silent(member int) time.Duration { return time.Duration(member) * time.Second }
+func (m *fakeMachine) MemberSilentFor(member int) time.Duration {
+	return time.Duration(member) * time.Second
+}
 
-func (m *fakeMachine) Full(member int) bool { return member == 1 }
+func (m *fakeMachine) IsMemberDiskFull(member int) bool { return member == 1 }
 
-func (m *fakeMachine) Unconfirmed(member int) uint64 { return uint64(10 * member) }
+func (m *fakeMachine) UnconfirmedWriteCount(member int) uint64 { return uint64(10 * member) }
 
 // respondingMachine returns a machine that gives every request this response, and appends the requests to asked.
 func respondingMachine(response core.Response, asked *[]core.Request) *fakeMachine {

@@ -33,7 +33,7 @@ func (f *firstContact) update(m stateMachine) {
 	}
 	var up, unheard, indirect int
 	for i := range c.Members {
-		if m.Up(i) {
+		if m.IsMemberUp(i) {
 			up++
 			if f.awaitsDirectMessage(m, i) {
 				indirect++

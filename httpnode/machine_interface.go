@@ -42,8 +42,8 @@ type stateMachine interface {
 	Problems() []core.Problem
 	Verification() core.Verification
 	LogStatus() consensus.Status
-	Up(member int) bool
-	Silent(member int) time.Duration
-	Unconfirmed(member int) uint64
-	Full(member int) bool
+	IsMemberUp(member int) bool
+	MemberSilentFor(member int) time.Duration
+	UnconfirmedWriteCount(member int) uint64
+	IsMemberDiskFull(member int) bool
 }

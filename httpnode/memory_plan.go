@@ -259,7 +259,7 @@ func (e *engine) configurationAndUpMembers() (c *view.Configuration, up []string
 			return
 		}
 		for i, member := range c.Members {
-			if member.Life != 0 && m.Up(i) {
+			if member.Life != 0 && m.IsMemberUp(i) {
 				up = append(up, member.Address)
 			}
 		}

@@ -30,7 +30,7 @@ func (n *Node) connectEngineAndTransport() {
 	n.engine.checkPlacement = n.placement.update
 	n.engine.setIncarnation = n.transport.SetIncarnation
 	n.transport.OnClone = n.engine.haltAsClone
-	n.engine.rejectedByPeers = func(m stateMachine) string { return n.transport.RejectedByPeersReason(m.Configuration(), m.Up) }
+	n.engine.rejectedByPeers = func(m stateMachine) string { return n.transport.RejectedByPeersReason(m.Configuration(), m.IsMemberUp) }
 	n.engine.contact = firstContact{address: n.Address(), started: n.created, transport: n.transport}
 	n.receiver = peers.NewReceiver(n.transport, n.engine.receiveMessages)
 	n.receiver.Frames.Limit = max(n.config.capToFractionOfMaxMemory(peers.MaxFrames), 8*int64(n.config.MaxValueSize))

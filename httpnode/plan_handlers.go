@@ -112,7 +112,7 @@ func expectedPlan(m stateMachine, change view.Change) view.Plan {
 	}
 	var seen view.Observations
 	for i, member := range c.Members {
-		if !m.Up(i) {
+		if !m.IsMemberUp(i) {
 			seen.Unavailable = append(seen.Unavailable, member.Life)
 		}
 	}

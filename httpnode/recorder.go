@@ -52,7 +52,7 @@ func (n *Node) canRestartForRecording(now time.Time) (may bool) {
 		next := int(now.Unix()/turn) % len(c.Members)
 		may = now.Unix()%turn < early && c.Members[next].Address == n.Address()
 		for i := range c.Members {
-			may = may && (i == next || m.Up(i))
+			may = may && (i == next || m.IsMemberUp(i))
 		}
 	})
 	return may

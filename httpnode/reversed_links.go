@@ -34,7 +34,7 @@ func (n *Node) isMemberDown(address string) (down bool) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		if c := m.Configuration(); c != nil {
 			i := runningMemberAt(m, address)
-			down = i >= 0 && !m.Up(i)
+			down = i >= 0 && !m.IsMemberUp(i)
 		}
 	})
 	return down
@@ -44,7 +44,7 @@ func (n *Node) needsReversal(address string) (needed bool) {
 	n.engine.inspectMachine(func(m stateMachine) {
 		if c := m.Configuration(); c != nil {
 			i := runningMemberAt(m, address)
-			needed = i >= 0 && (!m.Up(i) || n.engine.contact.awaitsDirectMessage(m, i))
+			needed = i >= 0 && (!m.IsMemberUp(i) || n.engine.contact.awaitsDirectMessage(m, i))
 		}
 	})
 	return needed
@@ -54,7 +54,7 @@ func (n *Node) needsReversal(address string) (needed bool) {
 func runningMemberAt(m stateMachine, address string) int {
 	c := m.Configuration()
 	i := c.MemberAt(address)
-	if c.HasStandIn(i) && m.Up(i+1) {
+	if c.HasStandIn(i) && m.IsMemberUp(i+1) {
 		return i + 1
 	}
 	return i

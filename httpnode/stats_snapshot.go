@@ -100,10 +100,10 @@ func (e *engine) snapshotStats() statsSnapshot {
 			s.members = append(s.members, memberStats{
 				Member:      member,
 				state:       memberStateOf(configuration, i),
-				up:          m.Up(i),
-				silent:      m.Silent(i),
-				unconfirmed: m.Unconfirmed(i),
-				full:        m.Full(i),
+				up:          m.IsMemberUp(i),
+				silent:      m.MemberSilentFor(i),
+				unconfirmed: m.UnconfirmedWriteCount(i),
+				full:        m.IsMemberDiskFull(i),
 				votes:       slices.Contains(m.LogStatus().Voters, consensus.ID(member.Life)),
 			})
 		}

@@ -36,7 +36,7 @@ func findBlockedTombstones(m stateMachine, memory *memoryMonitor, wasPresent boo
 	c := m.Configuration()
 	down := ""
 	for i := 0; c != nil && i < len(c.Members) && down == ""; i++ {
-		if c.Members[i].Life != 0 && !m.Up(i) {
+		if c.Members[i].Life != 0 && !m.IsMemberUp(i) {
 			down = c.Members[i].Address
 		}
 	}

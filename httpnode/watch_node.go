@@ -33,8 +33,8 @@ func (n watchNode) TimeSincePeerContact() (majoritySilence, shardSilence time.Du
 		majoritySilence = silenceOfMajority(m, joinedMembers(c))
 		for i := range c.Shards {
 			if owners := c.Shards[i].Serving; len(owners) > 0 {
-				nearest := slices.MinFunc(owners, func(a, b int) int { return cmp.Compare(m.Silent(a), m.Silent(b)) })
-				shardSilence = max(shardSilence, m.Silent(nearest))
+				nearest := slices.MinFunc(owners, func(a, b int) int { return cmp.Compare(m.MemberSilentFor(a), m.MemberSilentFor(b)) })
+				shardSilence = max(shardSilence, m.MemberSilentFor(nearest))
 			}
 		}
 	})
@@ -69,7 +69,7 @@ func joinedMembers(c *view.Configuration) (members []int) {
 func silenceOfMajority(m stateMachine, members []int) time.Duration {
 	silences := make([]time.Duration, len(members))
 	for i, member := range members {
-		silences[i] = m.Silent(member)
+		silences[i] = m.MemberSilentFor(member)
 	}
 	slices.Sort(silences)
 	return silences[len(silences)/2]

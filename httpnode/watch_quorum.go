@@ -57,7 +57,7 @@ func (q *quorumCache) refresh(m stateMachine) {
 func isMajorityUp(m stateMachine, s *view.Shard) bool {
 	up := 0
 	for _, member := range s.Serving {
-		if m.Up(member) {
+		if m.IsMemberUp(member) {
 			up++
 		}
 	}

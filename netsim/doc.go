@@ -100,11 +100,4 @@
 //	trace.go, observe.go       text traces; structured observations with causes
 //	inspect.go                 listing pending events and held messages
 //	time.go, nodeset.go        virtual time and its format; node sets such as n1,n4..n6
-//	deprecated.go              former names
-//
-// # Deprecated names
-//
-// New code should not use DiskPoints, Ender, FaultKind.Prose, Outbox.Breaks, Outbox.Forget, Outbox.Heard, Outbox.Pass,
-// Outbox.Tell, Recoverable, Redrawer, Releaser, Stater, World.Disturb, World.Healed, World.Held, World.Met, World.Take
-// or World.Upcoming. The documentation of each names its successor.
 package netsim

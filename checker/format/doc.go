@@ -20,7 +20,6 @@
 //	truncated.go        reading a truncated history
 //	write.go            Write, and its validation
 //	adapt.go            the capabilities of each format, and adapting a history to them
-//	deprecated.go       older names
 //
 // The formats of this project:
 //

@@ -20,5 +20,4 @@
 //	request.go         recording responses
 //	value_mismatch.go  detecting reads that have the version of a write but another value
 //	retries.go         writes that a client library may have retried
-//	deprecated.go      former names, kept for compatibility
 package record

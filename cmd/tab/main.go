@@ -27,7 +27,7 @@ import (
 //go:embed page
 var pageFiles embed.FS
 
-const defaultPackage = "github.com/sequitur-kv/sequitur/cmd/tab/store"
+const defaultPackage = "github.com/sequitur-kv/sequitur/internal/tools/tutorial"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

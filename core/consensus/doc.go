@@ -86,5 +86,4 @@
 //	storage.go           the persisted state
 //	restart_check.go     a check for tests that the state survives a restart
 //	logger.go            discards the library's log
-//	deprecated.go        former names, kept for compatibility
 package consensus

@@ -19,7 +19,6 @@
 //	position.go      the position of a watcher, and the ids of its events
 //	transaction.go   transactions that have not reached all their keys
 //	skipped.go       the transactions of a shard that does not respond to a watcher
-//	deprecated.go    former names, kept for compatibility
 package page
 
 import (
@@ -58,12 +57,6 @@ type Query struct {
 	// OwnKeys makes the changes, and the page's token, depend only on the selected keys and on the tokens passed to New.
 	// These must include the token of the watcher's previous page. Without it, they depend on all writes of the position.
 	OwnKeys bool
-
-	// Shared is for changes that several watchers share. The page then does not wait for the transactions of a skipped
-	// shard, and the caller must withhold it from the watchers for which Page.Undecided matches.
-	//
-	// Deprecated: give each watcher its own page, with OwnKeys.
-	Shared bool
 
 	// Window limits the total size of the parts that StartQuery keeps in flight. Each shard may exceed its share by one
 	// part.
@@ -123,7 +116,6 @@ type Page struct {
 	rounds          int           // rounds of queries for changes so far
 	requestedVector causal.Vector // vector that the responses of this round will cover
 	torn            bool
-	undecided       Undecided
 
 	children         map[string]*child // of a directory listing, by name
 	listedInChildren [][]byte          // their keys that came in parts of keys, as opposed to changes

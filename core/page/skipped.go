@@ -35,18 +35,15 @@ func anyHasPrefix(keys []string, prefix string) bool {
 }
 
 // requestSkippedIntents marks the skipped shards that may have intents on watched keys for another query, and reports
-// whether there are any. A shared page records these keys instead.
+// whether there are any.
 func (p *Page) requestSkippedIntents() (needsMore bool) {
-	p.undecided = Undecided{}
 	for i := range p.Sources {
 		s := &p.Sources[i]
 		if !s.skipped || p.query.Since == nil {
 			continue
 		}
 		open, unknown := p.appendOpenKeys(nil, s), !p.query.Since.OpenKnown && p.VersionKindsSeen()&store.TraceIntents != 0
-		if p.query.Shared {
-			p.undecided = Undecided{Keys: append(p.undecided.Keys, open...), Unknown: unknown}
-		} else if unknown || len(open) > 0 {
+		if unknown || len(open) > 0 {
 			s.pollsChanges, needsMore = true, true
 		}
 	}

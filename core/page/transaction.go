@@ -92,8 +92,6 @@ func (p *Page) requestDecisions() (needsMore bool) {
 		p.forEachVisibleTransactionIntent(func(_ *hidden.Pending, intent *hidden.Intent, home *ShardSource) {
 			switch _, known := home.decided[intent.Decision]; {
 			case known:
-			case home.skipped && p.query.Shared:
-				p.undecided.Keys = append(p.undecided.Keys, intent.Next.Key)
 			case !home.hasVector:
 				p.torn = true
 			default:
@@ -118,7 +116,6 @@ func (p *Page) recheckOldIntents() (needsMore bool) {
 			return
 		}
 		switch s := p.sourceOf(intent.Next.Key); {
-		case s.skipped && p.query.Shared: // the key is undecided already
 		case !s.hasVector || s.skipped:
 			p.torn = true
 		case written > s.recheckedUpTo:

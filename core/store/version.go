@@ -33,7 +33,6 @@
 //	transaction_table.go  the intents and decisions that a shard's log keeps for a slot
 //	open_transactions.go  finding the intents on a key, or on a range of keys
 //	invariants.go         consistency checks for tests
-//	deprecated.go         former names, kept for compatibility
 package store
 
 import (

@@ -44,7 +44,6 @@
 //	failure_detector.go        when a silent member counts as down
 //	configuration_encoding.go  the binary encoding of a configuration
 //	change_messages.go         log messages about configuration changes
-//	deprecated.go              former names, kept for compatibility
 package view
 
 import (

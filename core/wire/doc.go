@@ -26,5 +26,4 @@
 //	shard_log.go          the entries and messages of a shard's log
 //	leader_lease.go       the leader lease of release 0.4.0, which a node decodes and ignores
 //	legacy_encoding.go    decoding the messages of earlier releases
-//	deprecated.go         former names, kept for compatibility
 package wire

@@ -130,8 +130,3 @@ func readLegacyReply(r *codec.Reader) *Reply {
 	}
 	return b
 }
-
-// IsLater reports whether the listing uses features that 0.2.0 does not understand.
-//
-// Deprecated: all supported releases understand every listing.
-func (l *Listing) IsLater() bool { return len(l.Keys) > 0 || l.Since != nil }

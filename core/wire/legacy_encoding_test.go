@@ -10,7 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/mandate"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -36,7 +35,7 @@ func TestReleasedBytes(t *testing.T) {
 		{&wire.Reply{Counter: 5, Status: wire.StatusAnswered, Context: none, Count: 12, Have: []byte{0}}, "090506000000000000000c0100", "120506000000000000000c00010000"},
 		{&wire.Reply{Counter: 5, Status: wire.StatusRefused, Context: none, Reason: "no"}, "09050f0000000000000000026e6f", "12050f0000000000000000026e6f0000"},
 		{&wire.DurabilityReport{Promise: 9, Ready: true, Asked: true}, "080000000408686f6c64696e67730800090100010000000000000000", "130009010001000000"},
-		{&wire.LeaderLease{Owners: 1, Round: 2, Ballot: mandate.Ballot{Time: 3, Replica: 4}, Until: 5, Answer: true, Before: 6}, "0800000004076d616e646174650f0000000000000001020304050106000000000000", "14000000000000000102030405010600"},
+		{&wire.LeaderLease{Owners: 1, Round: 2, Ballot: wire.Ballot{Time: 3, Replica: 4}, Until: 5, Answer: true, Before: 6}, "0800000004076d616e646174650f0000000000000001020304050106000000000000", "14000000000000000102030405010600"},
 		{&wire.Notice{Wall: 1000, Stamp: wire.StampAt(6), Stopping: true}, "09ffffffffffffffffff01060be8078680808008000001000000000000000000", "15e807868080800800000100"},
 	} {
 		m := &wire.Message{Cluster: 7, Epoch: 1, From: 1, To: 2, Body: test.body}

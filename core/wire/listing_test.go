@@ -46,7 +46,7 @@ func TestListingRoundTrip(t *testing.T) {
 			t.Fatalf("%+v is read as %+v: %v", l, got, err)
 		}
 		for end := range data {
-			if got, err := wire.ReadListing(data[:end]); err == nil && got.IsLater() {
+			if got, err := wire.ReadListing(data[:end]); err == nil && (len(got.Keys) > 0 || got.Since != nil) {
 				t.Fatalf("the first %d of %d bytes of a question are another one", end, len(data))
 			}
 		}

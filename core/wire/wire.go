@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -216,17 +215,9 @@ func AppendShared(buf []byte, m *Message) (head, value, tail []byte) {
 	return b.appendBeforeValue(appendHeader(buf, m)), b.Value, b.appendAddedFields(b.appendAfterValue(nil))
 }
 
-// AppendFor is equivalent to Append.
-//
-// Deprecated: all supported releases decode the same encoding. Use Append.
-func AppendFor(buf []byte, m *Message, _ release.Number) []byte { return Append(buf, m) }
-
 // Encoder encodes messages. If consecutive messages share a body, it encodes the body only once. The zero value is
 // ready to use.
 type Encoder struct {
-	// Deprecated: To has no effect.
-	To release.Number
-
 	body    Body
 	encoded []byte
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/mandate"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/token"
@@ -179,7 +178,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 		},
 		func(t *rapid.T) wire.Body {
 			return &wire.LeaderLease{
-				Owners: number(t), Round: number(t), Ballot: mandate.Ballot{Time: hlc.Time(number(t)), Replica: 4}, Until: hlc.Time(number(t)),
+				Owners: number(t), Round: number(t), Ballot: wire.Ballot{Time: hlc.Time(number(t)), Replica: 4}, Until: hlc.Time(number(t)),
 				Answer: rapid.Bool().Draw(t, "answer"), Before: hlc.Time(number(t)), Have: drawCoverage(t),
 			}
 		},

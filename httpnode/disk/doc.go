@@ -44,5 +44,4 @@
 //	backup_snapshot.go    reading all records for a backup
 //	fill_from_backup.go   filling a new data directory for a restore
 //	read_only.go          reading the directory of a stopped node; its lock: read_lock_unix.go, read_lock_other.go
-//	deprecated.go         older names
 package disk

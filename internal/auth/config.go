@@ -38,11 +38,6 @@ func (t *fileContents) equal(other *fileContents) bool {
 		bytes.Equal(t.ca, other.ca) && bytes.Equal(t.clients, other.clients)
 }
 
-// IsOpen is the same as IsDisabled.
-//
-// Deprecated: use [Config.IsDisabled].
-func (c *Config) IsOpen() bool { return c.IsDisabled() }
-
 // IsDisabled reports whether c enables no security feature at all: no TLS, no authentication and no audit log.
 func (c *Config) IsDisabled() bool {
 	return c.Secret == "" && c.SecretFile == "" && c.CertFile == "" && c.KeyFile == "" && c.CAFile == "" && c.ClientsFile == "" && c.AuditFile == "" && !c.PlainToo

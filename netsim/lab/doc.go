@@ -48,14 +48,6 @@
 //	linearizability.go               the linearizability check for any model
 //	linearizability_search.go        limiting porcupine's search to a budget of steps
 //	linearizability_witness.go       finding the operations that conflict
-//	deprecated.go                    former names
 //
 // A system that needs more than a Plan offers can implement System directly.
-//
-// # Deprecated names
-//
-// New code should not use Capsule.Differs, Chapter, Composer, Decided, Draw, Drawn, Explored, ExploredPath,
-// Failure.Sentence, FaultInWords, Ground, Histogram.Within, Insider, Judged, Look, PairCoverage.Curve, Panicked,
-// ParseLook, Play, Reach, Record, Reviewed, Search, Sentence, Shrunk, Spread, Swept, Walked or WithDecided. The
-// documentation of each names its successor.
 package lab

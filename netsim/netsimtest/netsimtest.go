@@ -12,10 +12,6 @@
 //	-netsim.picture=x.html                 write a picture of the failure that Sweep finds
 //	-netsim.capsule=x.capsule              replay only this saved failure
 //	-netsim.inspect=35ms                   show the state at this time, or at a probe
-//
-// # Deprecated names
-//
-// New code should not use Case or Run. The documentation of each names its successor.
 package netsimtest
 
 import (

@@ -3,6 +3,7 @@ package netsimtest
 import (
 	"errors"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -196,6 +197,27 @@ func TestFreshSeeds(t *testing.T) {
 	Sweep(t, 1, ticketPlan(false))
 }
 
+func TestSeedsAndTraceFlags(t *testing.T) {
+	t.Chdir(t.TempDir())
+	logOfSweep := func() string {
+		r := &recorder{TB: t}
+		Sweep(r, 4, ticketPlan(false))
+		return strings.Join(r.logs, "\n")
+	}
+	set(t, seedsFlag, "6")
+	if log := logOfSweep(); !strings.Contains(log, "6 seeds") {
+		t.Errorf("-netsim.seeds=6 logs:\n%s", log)
+	}
+	set(t, seedFlag, "92")
+	if log := logOfSweep(); strings.Contains(log, " -> b1 ") {
+		t.Errorf("messages are logged without -netsim.trace:\n%s", log)
+	}
+	set(t, traceFlag, "true")
+	if log := logOfSweep(); !strings.Contains(log, " -> b1 ") {
+		t.Errorf("-netsim.trace logs no message:\n%s", log)
+	}
+}
+
 // TestRapid draws cases from the same plan.
 func TestRapid(t *testing.T) {
 	system, err := lab.New(ticketPlan(false))
@@ -220,6 +242,27 @@ func set(t *testing.T, name, value string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = flag.Set(name, old) })
+}
+
+// recorder is a testing.TB that records its output. Fatal panics.
+type recorder struct {
+	testing.TB
+	logs  []string
+	fatal string
+}
+
+type failed struct{}
+
+func (r *recorder) Name() string    { return "TestOf/a_case" }
+func (r *recorder) Helper()         {}
+func (r *recorder) Log(args ...any) { r.logs = append(r.logs, fmt.Sprint(args...)) }
+func (r *recorder) Logf(format string, args ...any) {
+	r.logs = append(r.logs, fmt.Sprintf(format, args...))
+}
+func (r *recorder) Fatal(args ...any) { r.fatal = fmt.Sprint(args...); panic(failed{}) }
+func (r *recorder) Fatalf(format string, args ...any) {
+	r.fatal = fmt.Sprintf(format, args...)
+	panic(failed{})
 }
 
 // failureMessage runs a test and returns its failure message, or "" if it passes.

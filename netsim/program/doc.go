@@ -85,7 +85,6 @@
 //	file_trace.go, process_status.go  for failure traces: file operations; why a program does not respond
 //	crash.go                          the invariant that no process panics or exits unexpectedly
 //	inspect.go, goroutine_stacks.go   a host's files and blocked goroutines, for inspection and failure reports
-//	deprecated.go                     former names, kept for compatibility
 //
 // The package has a build constraint because it maps memory, which is not possible in WebAssembly.
 package program

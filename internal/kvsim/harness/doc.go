@@ -6,8 +6,8 @@
 // package and the first two layers know no workload. They read the exported fields of Run and Server, which only this
 // package may change, unless a field's comment says otherwise.
 //
-// Some identifiers use older terms, which docs/glossary.md lists: a situation is a coverage probe, an excuse is an
-// exemption from a rule, and a life is an incarnation of a node.
+// Some identifiers use older terms: a situation is a coverage probe, an excuse is an exemption from a rule, and a life
+// is an incarnation of a node.
 //
 // # Reading order
 //

@@ -5,7 +5,6 @@ package arch
 // tryPolicies covers the command try.
 var tryPolicies = []packagePolicy{
 	{packages: "./cmd/try", allow: []string{"./internal/try"}}, // a separate program, because it runs WebAssembly
-	{packages: "./cmd/try/...", allow: []string{"./internal/try/needs", "./internal/try/pasted", "./internal/try/routes", "./internal/try/survey", "./netsim/program/web"}}, // released import paths
 	{packages: "./internal/try/needs", allow: []string{"./internal/try/fallback", "./internal/try/project", "./internal/try/source", "go.yaml.in/yaml/v3"}},
 	{packages: "./internal/try/pasted", allow: []string{"./netsim/program/web", "./internal/try/pasted", "./internal/base/lines", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
 	{packages: "./internal/try/routes", allow: []string{"./internal/try/fallback", "./internal/try/project", "./internal/try/source", "./internal/base/mark"}},

@@ -7,10 +7,10 @@ import (
 )
 
 // IsProductionCode reports whether a node can run the function f, which the named file of the core declares. That
-// excludes the forwarders of deprecated names, and the consistency checks that only tests and the simulator call.
+// excludes the consistency checks that only tests and the simulator call.
 func IsProductionCode(file string, f *ast.FuncDecl) bool {
 	name := filepath.Base(file)
-	if strings.HasPrefix(name, "deprecated") || name == "invariants.go" || name == "restart_check.go" {
+	if name == "invariants.go" || name == "restart_check.go" {
 		return false
 	}
 	return !isConsistencyCheck(f)

@@ -1,10 +1,13 @@
-// Package mutants does mutation testing of the core. It makes one small edit at a time and checks whether it is
+// Command mutants does mutation testing of the core. It makes one small edit at a time and checks whether it is
 // detected, first by simulated runs of the swarm, then by the core's tests. CONTRIBUTING.md describes its use.
 //
 // A mutant drops a statement or part of a condition, negates a condition, shifts a bound by one, or swaps two values
 // of the same type. One pass over the seeds without any mutant, the baseline, records which mutants each seed
 // triggers: it executes their code and, for a condition, gets a different value. No other seed can change, so a mutant
 // runs only on those.
+//
+// Run it at the module root, or use "make mutants". Exit codes: 0 all requested mutants were tried, or the time ran
+// out; 2 bad usage, or the tree cannot be built.
 //
 // # Reading order
 //
@@ -15,7 +18,7 @@
 //	worker.go, baseline.go                building and running workers; the runs without a mutant
 //	detect.go                             detecting a mutant by simulation and by tests
 //	result_log.go, report.go              stored results and harmless.txt; the list and the report
-package mutants
+package main
 
 import (
 	"bytes"
@@ -56,8 +59,7 @@ type options struct {
 	report     bool
 }
 
-// Main runs the command cmd/simulate/planted/mutants.
-func Main() {
+func main() {
 	var o options
 	flag.StringVar(&o.below, "in", "core", "mutate the code in this `directory` and below")
 	flag.StringVar(&o.since, "since", "", "start with the lines changed since this `commit`, and report them separately")

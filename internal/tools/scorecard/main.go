@@ -1,6 +1,8 @@
-// Package scorecard plants each bug in turn, and measures how quickly the simulator finds it and how far it shrinks
-// the failure.
-package scorecard
+// Command scorecard plants each bug in turn, and measures how quickly the simulator finds it and how far it shrinks
+// the failure. Run it at the module root, or use "make scorecard".
+//
+// Exit codes: 0 all thresholds are met; 1 one is missed; 2 bad usage, or the tree cannot be built.
+package main
 
 import (
 	"context"
@@ -42,8 +44,7 @@ type bugScore struct {
 	shrinking  float64
 }
 
-// Main runs the command cmd/simulate/planted/scorecard.
-func Main() {
+func main() {
 	write := flag.Bool("write", false, "save the shrunk capsules next to the bug files")
 	bugDir := flag.String("bugs", "cmd/simulate/planted/testdata", "`directory` of the bug files")
 	base := flag.String("base", "", "only compare the time to find the bugs with this `commit`")

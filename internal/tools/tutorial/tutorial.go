@@ -1,5 +1,6 @@
-// Package tutorial holds the scenarios and lessons with which cmd/tab presents the store in a browser.
-package tutorial
+// Command tutorial presents the store's scenarios and lessons in a browser. cmd/tab compiles it to WebAssembly and
+// serves it.
+package main
 
 import (
 	"embed"
@@ -13,8 +14,10 @@ import (
 //go:embed lessons
 var lessonFiles embed.FS
 
-// Lab returns the content of the page.
-func Lab() tab.Lab {
+func main() { tab.Run(newLab()) }
+
+// newLab returns the content of the page.
+func newLab() tab.Lab {
 	return tab.Lab{Systems: slices.DeleteFunc(kvsim.Systems(), kvsim.IsHeavy), Find: kvsim.Find, Lessons: loadLessons(), Requests: []string{
 		"get k0", "get k0 fresh # get k0 without a token", `put k0 "one"`, `put k0 "two"`, `put k0 "three" majority # put k0 "three" on a majority of its replicas`, "delete k0",
 	}}

@@ -17,8 +17,7 @@ var module = fstest.MapFS{
 import ("os"; "example.com/m/core")
 func main() { core.Step(0); os.Exit(len(os.Args) - 2) }
 `)},
-	"core/deprecated.go": {Data: []byte("package core\nfunc Old() int { return Step(1) }\n")},
-	"core/part/part.go":  {Data: []byte("package part\nfunc Rare() int { return 1 }\n")},
+	"core/part/part.go": {Data: []byte("package part\nfunc Rare() int { return 1 }\n")},
 	"core/step.go": {Data: []byte(`package core
 import "example.com/m/core/part"
 func Step(n int) int {

@@ -18,7 +18,6 @@
 //	heap.go                    the garbage collector's settings during a sweep
 //	report.go, progress.go     reports of runs and sweeps; the progress line
 //	review.go                  a system's review of a whole sweep, and its tables (--show)
-//	deprecated.go              former names
 package command
 
 import (

@@ -68,7 +68,7 @@ func (c *commandState) describeRun(b *strings.Builder, r *lab.Result) {
 }
 
 // reportSweep prints the result of a sweep. The error carries the exit code.
-func (c *commandState) reportSweep(system lab.System, s *lab.SweepResult, whole *seedRange, stats Figures, elapsed time.Duration) error {
+func (c *commandState) reportSweep(system lab.System, s *lab.SweepResult, whole *seedRange, stats Stats, elapsed time.Duration) error {
 	if err := c.writeFailureCapsules(system, s.Failures); err != nil {
 		return err
 	}

@@ -33,7 +33,6 @@
 //	pinned_modules.go          the pinned versions of golang.org/x/sys and SQLite
 //	instrument_source.go       inserts an interruption point before each statement of the user's source
 //	race.go, race_compiler.go  -race, and a compiler that allows it for WebAssembly
-//	deprecated.go              former names, kept for compatibility
 //
 // The package has a build constraint because it runs the go command, which is not possible in WebAssembly.
 package compile

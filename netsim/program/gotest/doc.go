@@ -48,7 +48,6 @@
 //	footprint.go                the effects of a test outside its process, over all of its runs
 //	inputs.go                   the inputs of the tests, and their sources of variation
 //	native_binary.go            repeating tests outside the simulator
-//	deprecated.go               former names, kept for compatibility
 //
 // The package has a build constraint because it runs WebAssembly and the go command.
 package gotest

@@ -5,6 +5,7 @@ package gotest
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os/exec"
 	"slices"
 	"strings"
@@ -126,7 +127,13 @@ func TestOrders(t *testing.T) {
 	if pass, err := suite.FindTestsThatNeedOthers(t.Context(), hold, []string{"TestNeeds", "TestBroken"}); err != nil || !slices.Equal(pass, []string{"TestNeeds"}) {
 		t.Errorf("%q need others, %v", pass, err)
 	}
-	found, err := suite.Orders(t.Context(), hold)
+	var passing []Result
+	for _, name := range hold {
+		passing = append(passing, Result{Test: name})
+	}
+	together, err := suite.SearchTogether(t.Context(), passing, "", SearchOptions{Runs: ordersPerPackage})
+	found := together.Findings
+	maps.DeleteFunc(found, func(_ string, f *Finding) bool { return f.Order == nil })
 	if err != nil || len(found) != 2 || found["TestAlone"] == nil || found["TestÄhnlich"] == nil {
 		t.Fatalf("%v, %v", found, err)
 	}

@@ -39,7 +39,6 @@
 //	postgres_values.go                 decoding those values; mysql_values.go does it for MySQL
 //	inspect.go                         reading the tables of a run, and checking invariants
 //	enumerations.go                    the values that enum types and CHECK constraints allow
-//	deprecated.go                      former names, kept for compatibility
 //
 // The package has a build constraint because package program has one.
 package outside

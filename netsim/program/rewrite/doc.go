@@ -21,5 +21,4 @@
 //	loops.go, emit_branches.go     sorting segments into nested loops; emitting them with branches
 //	unoptimized.go                 functions that keep their structure
 //	fuel.go, stack_depth.go        stopping endless loops and recursion; deep recursion, and its limit
-//	deprecated.go                  former names, kept for compatibility
 package rewrite

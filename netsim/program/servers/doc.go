@@ -22,7 +22,6 @@
 //	source/shared         in every module: a journal, a key-value store on top of it, and connections that wait for its sync
 //	source/NAME           the module of a server; its main file describes how it persists data
 //	source/NAME/_netsim   a file that the build adds to the library, to read and restore its state
-//	deprecated.go         former names, kept for compatibility
 //
 // # Limits
 //

@@ -26,7 +26,6 @@
 //	observation.go       each call's effect on its key, and the values in its response
 //	check_writes.go      the rules about values: lost, duplicate and stale writes
 //	check_recovery.go    the rule that the service responds again after the faults
-//	deprecated.go        older names
 //
 // The package has a build constraint because package program has one.
 package web

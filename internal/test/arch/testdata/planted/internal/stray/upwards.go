@@ -1,3 +1,3 @@
 package stray
 
-import _ "github.com/sequitur-kv/sequitur/internal/test/arch/testdata/planted/cmd/try/needs" // want "^cmd: ./internal/stray is not under cmd, so it may not import ./cmd/try/needs"
+import _ "github.com/sequitur-kv/sequitur/internal/test/arch/testdata/planted/cmd/kvnode/needs" // want "^cmd: ./internal/stray is not under cmd, so it may not import ./cmd/kvnode/needs"

@@ -1,3 +1,3 @@
 package stray_test
 
-import _ "github.com/sequitur-kv/sequitur/internal/test/arch/testdata/planted/cmd/try/needs" // want "^cmd: ./internal/stray is not under cmd"
+import _ "github.com/sequitur-kv/sequitur/internal/test/arch/testdata/planted/cmd/kvnode/needs" // want "^cmd: ./internal/stray is not under cmd"

@@ -1,0 +1,3 @@
+package needs_test
+
+import _ "github.com/sequitur-kv/sequitur/internal/test/arch/testdata/planted/cmd/kvnode/needs"
