@@ -12,7 +12,7 @@ import (
 
 func TestClientRejectsAmbiguousGrants(t *testing.T) {
 	for _, flags := range [][]string{
-		{"--prefix="}, {"--under="}, {"--prefix=a", "--prefix="}, {"--permissions=read write"}, {"--may=read\twrite"}, {"--permissions=", "--prefix=write"},
+		{"--prefix="}, {"--prefix=a", "--prefix="}, {"--permissions=read write"}, {"--permissions=read\twrite"}, {"--permissions=", "--prefix=write"},
 	} {
 		command(t, exitUsage, append([]string{"client", "x"}, flags...)...)
 	}

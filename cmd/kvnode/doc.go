@@ -6,7 +6,7 @@
 //	settings.go                 the table of a node's flags and environment variables
 //	settings_parse.go           looking up and parsing flags and variables; byte_size.go parses units such as MiB
 //	setting_mistakes.go         warnings about suspicious variables and values; setting_names.go finds misspelled names
-//	deprecated_names.go         the older names of flags, variables and commands, which still work
+//	removed_names.go            the errors for removed flags, variables and commands
 //	run_node.go                 running a single node until SIGTERM or SIGINT
 //	data_dir.go                 choosing and opening the data directory
 //	memory_limit.go             the memory limits of the container (cgroup) and of the garbage collector

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"net/url"
 	"os"
@@ -16,7 +15,6 @@ import (
 
 func newClientCommand(env environment) *cobra.Command {
 	var permissions, prefixes []string
-	var may, under []string // values of the deprecated flags --may and --under
 	var file string
 	command := &cobra.Command{
 		Use:   "client NAME --permissions read,write",
@@ -38,10 +36,7 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
 			}
 			return nil
 		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := cmp.Or(applyDeprecatedListFlag(cmd, "permissions", "may", &permissions, may), applyDeprecatedListFlag(cmd, "prefix", "under", &prefixes, under)); err != nil {
-				return err
-			}
+		RunE: func(_ *cobra.Command, args []string) error {
 			if err := checkGrant(permissions, prefixes); err != nil {
 				return err
 			}
@@ -62,10 +57,6 @@ The client sends "Authorization: Bearer SECRET" with each request. The permissio
 	command.Flags().StringSliceVar(&permissions, "permissions", []string{"read"}, "comma-separated `LIST` of the client's permissions: read, write, administer, observe")
 	command.Flags().StringArrayVar(&prefixes, "prefix", nil, "restrict the client to keys that begin with `PREFIX`; may be repeated")
 	command.Flags().StringVar(&file, "secret-file", "", "write the secret to a new `FILE` instead of standard error")
-	command.Flags().StringSliceVar(&may, "may", nil, "")
-	command.Flags().StringArrayVar(&under, "under", nil, "")
-	command.Flags().Lookup("may").Hidden = true
-	command.Flags().Lookup("under").Hidden = true
 	return command
 }
 

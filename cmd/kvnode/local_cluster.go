@@ -33,7 +33,7 @@ func runLocalCluster(cmd *cobra.Command, env environment, local localClusterOpti
 			return usagef("--%s cannot be used with --local, which derives addresses from --port", flag)
 		}
 	}
-	if flagNameOnCommandLine(cmd, recordRotate) != "" {
+	if cmd.Flags().Changed(recordRotate) {
 		return usagef("--record-rotate cannot be used with --local, whose nodes do not restart themselves")
 	}
 	if local.nodes < 1 || local.nodes > maxLocalNodes {

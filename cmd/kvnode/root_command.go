@@ -13,7 +13,6 @@ import (
 func newRootCommand(env environment) *cobra.Command {
 	var local localClusterOptions
 	var version bool
-	env.getenv = withoutForeignCertsDir(env.getenv)
 	root := &cobra.Command{
 		Use:   "kvnode",
 		Short: "Run a node of a sharded, causally consistent key-value store",
@@ -29,7 +28,10 @@ separate process with its own data directory, which you can kill and restart.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			return settingSource{cmd, env.getenv}.checkDeprecatedNameConflicts()
+			if version {
+				return nil
+			}
+			return settingSource{cmd, env.getenv}.checkRemovedVariables()
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if version { // cobra's own --version would link in its templates, which add 4 MB to the binary
@@ -47,7 +49,9 @@ separate process with its own data directory, which you can kill and restart.`,
 	}
 	root.SetOut(env.stdout)
 	root.SetErr(env.stderr)
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		return usageError{flaghelp.ExplainRemovedFlag(cmd, err, removedNames)}
+	})
 	root.CompletionOptions.HiddenDefaultCmd = true
 	flags := root.Flags()
 	addSettingFlags(root, new(nodeOptions).settings())
@@ -70,7 +74,7 @@ separate process with its own data directory, which you can kill and restart.`,
 		newImportCommand(env),
 		newClientCommand(env),
 		newCertsCommand(env),
-		hideUnderDeprecatedName(newCertsCommand(env), "doors"),
+		newRemovedCommand("doors", "certs"),
 	)
 	root.AddCommand(newGetCommand(env), newPutCommand(env), newDeleteCommand(env), newListCommand(env), newWatchCommand(env),
 		newAddCommand(env), newTouchCommand(env), newLockCommand(env), newUsageCommand(env))

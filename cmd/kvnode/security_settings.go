@@ -19,24 +19,6 @@ const (
 	clientSecretName  = "client-secret"
 )
 
-// withoutForeignCertsDir returns a getenv that hides CERTS_DIR if it is meant for another program. That is assumed only
-// if the variable's older name is set too, and the directory has none of kvnode's own files.
-// Ignoring it in any other case could turn TLS off because of a typo or a missing volume.
-func withoutForeignCertsDir(getenv func(string) string) func(string) string {
-	return func(name string) string {
-		value := getenv(name)
-		if name != envVarName(certsDir) || trimQuotesAndSpace(getenv(envVarName(deprecatedFlagNames[certsDir]))) == "" {
-			return value
-		}
-		for _, file := range []string{clusterSecretName, clientsName, clientSecretName} {
-			if _, err := os.Stat(filepath.Join(trimQuotesAndSpace(value), file)); err == nil {
-				return value
-			}
-		}
-		return ""
-	}
-}
-
 // foreignCertsDirHint returns the end of the error message for an unusable security directory. name is the flag or
 // variable that gave it.
 func foreignCertsDirHint(name string) string {

@@ -22,16 +22,14 @@ type settingNames []settingName
 
 type settingName struct {
 	flag     string
-	variable string // its current or deprecated name
+	variable string
 	words    []string
 	isFile   bool
 }
 
 func newSettingNames(settings []setting) (names settingNames) {
 	for _, one := range settings {
-		for _, flag := range flagNames(one.flag) {
-			names = append(names, settingName{one.flag, envVarName(flag), wordsOfName(flag), strings.Contains(one.usage, "`FILE`")})
-		}
+		names = append(names, settingName{one.flag, envVarName(one.flag), wordsOfName(one.flag), strings.Contains(one.usage, "`FILE`")})
 	}
 	return names
 }

@@ -28,10 +28,6 @@ func addSettingFlags(command *cobra.Command, settings []setting) {
 		} else {
 			command.Flags().String(s.flag, "", usage)
 		}
-		if older := deprecatedFlagNames[s.flag]; older != "" {
-			addSettingFlags(command, []setting{{flag: older, field: s.field}})
-			command.Flags().Lookup(older).Hidden = true
-		}
 	}
 }
 
@@ -63,16 +59,15 @@ type settingSource struct {
 // lookup returns the value of a setting, or "" if it is not set, and the name of the flag or variable that it came
 // from.
 func (s settingSource) lookup(flag string) (value, name string) {
-	if given := flagNameOnCommandLine(s.cmd, flag); given != "" {
-		return s.flagValue(given), "--" + given
+	if s.cmd.Flags().Changed(flag) {
+		return s.flagValue(flag), "--" + flag
 	}
 	return s.lookupEnvVar(flag)
 }
 
 // hasFlagValue reports whether the command line sets flag to a value that is not empty.
 func (s settingSource) hasFlagValue(flag string) bool {
-	given := flagNameOnCommandLine(s.cmd, flag)
-	return given != "" && s.flagValue(given) != ""
+	return s.cmd.Flags().Changed(flag) && s.flagValue(flag) != ""
 }
 
 func (s settingSource) flagValue(flag string) string {
@@ -82,12 +77,8 @@ func (s settingSource) flagValue(flag string) string {
 // lookupEnvVar returns the value of a setting's environment variable, or "" if it is not set, and the name of that
 // variable.
 func (s settingSource) lookupEnvVar(flag string) (value, name string) {
-	for _, name := range flagNames(flag) {
-		if value := trimQuotesAndSpace(s.getenv(envVarName(name))); value != "" {
-			return value, envVarName(name)
-		}
-	}
-	return "", envVarName(flag)
+	name = envVarName(flag)
+	return trimQuotesAndSpace(s.getenv(name)), name
 }
 
 // invalidValueError returns the error for an invalid value of flag.

@@ -30,15 +30,6 @@ func TestExploreHolds(t *testing.T) {
 	}
 }
 
-// TestFormerExploreFlag checks that --departures is a hidden alias of --reorderings.
-func TestFormerExploreFlag(t *testing.T) {
-	stdout, _, _ := start(t, binary, "explore", "--depth", "2", "--departures", "1", "--budget", "1")
-	expect(t, stdout, `with up to 1 reordering,`)
-	if help, _, _ := start(t, binary, "explore", "--help"); strings.Contains(help, "departures") {
-		t.Errorf("the help shows the former name:\n%s", help)
-	}
-}
-
 // TestExploreFinds checks that a failure is reported with a command that reproduces it.
 func TestExploreFinds(t *testing.T) {
 	tier.Long(t)

@@ -79,8 +79,6 @@ Arguments filter the list: a rule must contain every WORD, and a number selects 
 		},
 	}
 	command.Flags().BoolVar(&exemptions, "exemptions", false, "list the exemptions from rules and their causes")
-	command.Flags().BoolVar(&exemptions, "excuses", false, "former name of --exemptions")
-	command.Flags().Lookup("excuses").Hidden = true
 	command.Flags().BoolVar(&cost, "cost", false, "measure the time spent in each rule, most expensive first")
 	command.Flags().StringVar(&scenario, "scenario", "standard", "with --cost, the `NAME` of the scenario to run")
 	command.Flags().StringVar(&seeds, "seeds", "1..20", "with --cost, the range `A..B` of seeds to run")

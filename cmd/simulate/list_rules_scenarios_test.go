@@ -61,17 +61,21 @@ func TestExemptions(t *testing.T) {
 	}
 }
 
-// TestFormerExemptionNames checks that "excuses" is a hidden alias of "exemptions", as a flag and as a table.
-func TestFormerExemptionNames(t *testing.T) {
-	want, _, _ := start(t, binary, "rules", "--exemptions")
-	if got, _, code := start(t, binary, "rules", "--excuses"); code != command.ExitHolds || got != want {
-		t.Errorf("rules --excuses: exit code %d:\n%s", code, got)
-	}
-	stdout, _, _ := start(t, binary, "sweep", "--seeds", "1", "--show", "excuses")
+func TestExemptionsTable(t *testing.T) {
+	stdout, _, _ := start(t, binary, "sweep", "--seeds", "1", "--show", "exemptions")
 	expect(t, stdout, `^  exemptions +\d+ of`, `^ +\d+  lost-for-good`)
-	for _, name := range []string{"rules", "sweep"} {
-		if help, _, _ := start(t, binary, name, "--help"); strings.Contains(help, "excuses") {
-			t.Errorf("the help shows the former name:\n%s", help)
+}
+
+func TestRemovedNames(t *testing.T) {
+	for args, want := range map[string]string{
+		"rules --excuses":             "the flag --excuses has been removed; use --exemptions",
+		"explore --departures 1":      "the flag --departures has been removed; use --reorderings",
+		"sweep --show=effort,excuses": "the table excuses has been removed; use --show exemptions",
+		"sweep --departures 1":        "unknown flag: --departures",
+	} {
+		_, stderr, code := start(t, binary, strings.Fields(args)...)
+		if code != command.ExitUsage || !strings.Contains(stderr, want) {
+			t.Errorf("simulate %s: exit code %d, %q; want %d, %q", args, code, stderr, command.ExitUsage, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package flaghelp adjusts how the programs list their flags.
+// Package flaghelp adjusts how the programs list their flags, and how they report removed ones.
 package flaghelp
 
 import (

@@ -103,8 +103,6 @@ func newExploreCommand(c *commandState, all []lab.Explorable) *cobra.Command {
 	flags.StringVar(&from, "from", situations[0], "start exploring at this coverage `PROBE`: "+strings.Join(situations, ", "))
 	flags.IntVar(&depth, "depth", 300, "maximum number of choices in a path")
 	flags.IntVar(&reorderings, "reorderings", 0, "maximum number of choices in a path that deviate from the default order")
-	flags.IntVar(&reorderings, "departures", 0, "former name of --reorderings")
-	flags.Lookup("departures").Hidden = true
 	flags.Uint64Var(&options.Budget, "budget", 0, "maximum number of paths to run (default: no limit)")
 	flags.BoolVar(&faults, "faults", true, "inject one fault per path, at every possible position")
 	flags.BoolVar(&options.FirstFailure, "first-failure", false, "stop at the first failing path")

@@ -73,9 +73,6 @@ type Program struct {
 	Figures func() Stats
 	// Draw, if not nil, renders an HTML page for the run of a seed.
 	Draw func(w io.Writer, system lab.System, seed uint64) error
-	// TableAliases maps former names of the statistics tables that --show prints to their current names. The flag
-	// accepts both.
-	TableAliases map[string]string
 	// ProblemHeadings maps the name of a lab.ReviewSection to a sentence that introduces its exceeded limits and missed
 	// coverage goals.
 	ProblemHeadings map[string]string

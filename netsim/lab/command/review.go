@@ -28,11 +28,14 @@ func (c *commandState) addStatisticsFlags(command *cobra.Command) {
 	}
 	command.Flags().StringSliceVar(&c.sections, "show", nil, "also print these `TABLES`: "+strings.Join(known, ", "))
 	command.PreRunE = func(*cobra.Command, []string) error {
-		for i, name := range c.sections {
-			c.sections[i] = cmp.Or(c.TableAliases[name], name)
-			if !slices.Contains(known, c.sections[i]) {
-				return fmt.Errorf("unknown table %q for --show (known: %s)", name, strings.Join(known, ", "))
+		for _, name := range c.sections {
+			if slices.Contains(known, name) {
+				continue
 			}
+			if successor := removedNames[name]; slices.Contains(known, successor) {
+				return fmt.Errorf("the table %s has been removed; use --show %s", name, successor)
+			}
+			return fmt.Errorf("unknown table %q for --show (known: %s)", name, strings.Join(known, ", "))
 		}
 		return nil
 	}

@@ -16,6 +16,13 @@ import (
 // defaultSweepSeeds is the number of seeds in a sweep without --seeds.
 const defaultSweepSeeds = 1000
 
+// removedNames maps the names of removed flags and tables to their successors. An entry applies only to a command that
+// has the successor.
+var removedNames = map[string]string{
+	"departures": "reorderings",
+	"excuses":    "exemptions",
+}
+
 // commandState is the state shared by all commands.
 type commandState struct {
 	*Program
@@ -164,6 +171,9 @@ func newRootCommand(p *Program, stdout, stderr io.Writer) *cobra.Command {
 	}
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	root.SetFlagErrorFunc(func(command *cobra.Command, err error) error {
+		return flaghelp.ExplainRemovedFlag(command, err, removedNames)
+	})
 	flaghelp.OmitBoolValues(root)
 	root.PersistentFlags().BoolVar(&c.json, "json", false, "print the result as JSON")
 	for _, name := range []string{"workers", "scenario", p.Judge, "capsules", "verbose"} {

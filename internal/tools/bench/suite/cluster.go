@@ -123,7 +123,7 @@ func withPopulatedCluster(o options, nodes, shards int, fn func(*cluster, *keysp
 func (s *cluster) startNode(i int, args ...string) error {
 	args = append(args, "--log-level", "error")
 	if s.security.dir != "" {
-		args = append(args, "--doors", s.security.dir) // the older name of --certs-dir, which earlier releases also accept
+		args = append(args, "--certs-dir", s.security.dir)
 	}
 	if s.record != "" {
 		args = append(args, "--record", filepath.Join(s.record, fmt.Sprint(i)))

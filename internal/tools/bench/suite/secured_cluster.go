@@ -26,7 +26,7 @@ type credentials struct {
 // generateCredentials runs kvnode to generate certificates and secrets in dir.
 func generateCredentials(ctx context.Context, kvnode, dir string) (d credentials, err error) {
 	d.dir = dir
-	if err := runProgram(ctx, kvnode, "doors", dir, "127.0.0.1"); err != nil {
+	if err := runProgram(ctx, kvnode, "certs", dir, "127.0.0.1"); err != nil {
 		return d, err
 	}
 	authority, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
@@ -46,7 +46,7 @@ func generateCredentials(ctx context.Context, kvnode, dir string) (d credentials
 // benchSecuredCluster compares a secured cluster with an unsecured one.
 func benchSecuredCluster(o options, w io.Writer) (err error) {
 	secured := o
-	if secured.security, err = generateCredentials(o.ctx, o.kvnode, filepath.Join(o.scratch, "doors")); err != nil {
+	if secured.security, err = generateCredentials(o.ctx, o.kvnode, filepath.Join(o.scratch, "certs")); err != nil {
 		return err
 	}
 	p := clusterComparison{description: "uses TLS, authentication and permissions", names: [2]string{"unsecured", "secured"}, targets: [2]float64{minSecuredGet, minSecuredPut}}
