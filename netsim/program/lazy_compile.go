@@ -14,7 +14,7 @@ import (
 	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/experimental"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
+	"github.com/sequitur-kv/sequitur/netsim/program/internal/rewrite"
 )
 
 // Most functions of a program never run, so machine code is generated lazily. A program is split into WebAssembly

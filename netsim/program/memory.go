@@ -5,7 +5,7 @@ package program
 import (
 	"github.com/tetratelabs/wazero/experimental"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
+	"github.com/sequitur-kv/sequitur/netsim/program/internal/rewrite"
 )
 
 // memoryLimit is the memory limit of a process, in bytes. Memory is allocated only when it is used.

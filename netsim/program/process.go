@@ -13,8 +13,8 @@ import (
 	"github.com/tetratelabs/wazero/sys"
 
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/races"
-	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
+	"github.com/sequitur-kv/sequitur/netsim/program/internal/races"
+	"github.com/sequitur-kv/sequitur/netsim/program/internal/rewrite"
 )
 
 const (

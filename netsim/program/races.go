@@ -8,8 +8,8 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/races"
-	"github.com/sequitur-kv/sequitur/netsim/program/rewrite"
+	"github.com/sequitur-kv/sequitur/netsim/program/internal/races"
+	"github.com/sequitur-kv/sequitur/netsim/program/internal/rewrite"
 )
 
 // detectRaces passes a batch of memory access and synchronization events to the race detector. events is the address of

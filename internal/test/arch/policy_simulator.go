@@ -15,8 +15,8 @@ var simulatorPolicies = []packagePolicy{
 		never:    portable,
 	},
 	{packages: "./netsim/program/compile", testAllow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program"}},
-	{packages: "./netsim/program/races"},
-	{packages: "./netsim/program/rewrite", testAllow: []string{"./netsim/program/compile"}},
+	{packages: "./netsim/program/internal/races"},
+	{packages: "./netsim/program/internal/rewrite", testAllow: []string{"./netsim/program/compile"}},
 	{packages: "./netsim/program/build", allow: []string{"./netsim/program/compile"}},
 	{packages: "./netsim/program/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/base/ginkgo"}},
 	{
@@ -45,7 +45,7 @@ var simulatorPolicies = []packagePolicy{
 		// Only this package may import the WebAssembly runtime, so that users who do not simulate whole programs do not
 		// depend on it.
 		packages:  "./netsim/program",
-		allow:     []string{"./netsim", "./netsim/program/races", "./netsim/program/rewrite", wazero, "golang.org/x/sys/unix"},
+		allow:     []string{"./netsim", "./netsim/program/internal/races", "./netsim/program/internal/rewrite", wazero, "golang.org/x/sys/unix"},
 		testAllow: []string{"./netsim/program/compile"},
 	},
 	// This package runs a machine on a real network and disk. No other package of the simulator may import it.

@@ -8,7 +8,7 @@ import (
 )
 
 // With -race, the compiler instruments each memory access with a runtime call, as it does natively. The runtime
-// forwards the accesses to the host, where package netsim/program/races detects the races.
+// forwards the accesses to the host, where package netsim/program/internal/races detects the races.
 
 // raceEdits are the additional edits of the standard library for -race. They are applied after the files in the
 // directory std have been added.

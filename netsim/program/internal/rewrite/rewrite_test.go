@@ -17,7 +17,7 @@ import (
 func linux(t *testing.T) ([]byte, *Module) {
 	t.Helper()
 	tier.Long(t)
-	wasm, err := compile.Program(t.Context(), "../testdata/linux")
+	wasm, err := compile.Program(t.Context(), "../../testdata/linux")
 	if err != nil {
 		t.Fatal(err)
 	}
