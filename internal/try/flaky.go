@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/sequitur-kv/sequitur/internal/try/flaky"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/netsim/program/outside"
 )
 

@@ -18,7 +18,6 @@ var simulatorPolicies = []packagePolicy{
 	{packages: "./netsim/program/internal/races"},
 	{packages: "./netsim/program/internal/rewrite", testAllow: []string{"./netsim/program/compile"}},
 	{packages: "./netsim/program/build", allow: []string{"./netsim/program/compile"}},
-	{packages: "./netsim/program/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/base/ginkgo"}},
 	{
 		// This package connects the simulation to real database servers, so it may import their drivers.
 		packages: "./netsim/program/outside",

@@ -9,6 +9,7 @@ var tryPolicies = []packagePolicy{
 	{packages: "./internal/try/pasted", allow: []string{"./netsim/program/web", "./internal/try/pasted", "./internal/base/lines", "./internal/base/words", "go.yaml.in/yaml/v3", "github.com/spf13/pflag"}},
 	{packages: "./internal/try/routes", allow: []string{"./internal/try/fallback", "./internal/try/project", "./internal/try/source", "./internal/base/mark"}},
 	{packages: "./internal/try/survey", allow: []string{"./netsim", "./netsim/program", "./netsim/program/web", "./internal/try/fallback", "./internal/try/routes", "./internal/base/mark", "./internal/base/words"}},
+	{packages: "./internal/try/gotest", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/base/ginkgo"}},
 	{packages: "./internal/try/source"},
 	{packages: "./internal/try/hurl"},
 	{packages: "./internal/try/project", allow: []string{"./internal/base/lines"}},

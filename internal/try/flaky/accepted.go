@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/internal/try/pasted"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 const acceptedHeader = `# Findings of "try test" that do not affect its exit code. Each line has a package, a test or subtest, a kind of

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 // changeSet describes the changes of a branch. All its paths are absolute and have their symbolic links resolved.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // Host provides the facilities that "try test" shares with the rest of try.

@@ -19,8 +19,8 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 func TestMain(m *testing.M) {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 const maxBlockedGoroutines, maxListedSubtests = 8, 5

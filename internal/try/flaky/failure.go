@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // status is the result of a test or a failure, from the simulator and go test combined.

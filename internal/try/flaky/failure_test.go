@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 func read(t *testing.T, name string) string {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 const usage = `usage: try test [packages] [flags] [-args ARGUMENTS]

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/program"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // findTargets lists the failures of the package in the log of -from. Subtests with the same symptom are one target.

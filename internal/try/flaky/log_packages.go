@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 // readLog reads the file of -from, if any. A data race in it turns -race on.

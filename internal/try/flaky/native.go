@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 // goTest runs go test on a package. Failing tests are not an error.

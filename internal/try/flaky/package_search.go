@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // formatRun returns the value of -again for a run. It is a seed, followed by any of these, separated by commas: a date, a

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // unusedLifetime is the time after its last use at which a cache entry is removed, as in the cache of the go command.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // The names of the files that "try test -keep" writes: a list of failed runs, and a test that replays them.

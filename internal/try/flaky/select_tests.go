@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 // declaredTests returns the tests, fuzz tests and examples that go test runs for a package. It reads the source, so the

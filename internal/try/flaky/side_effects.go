@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 // notShown is the risk of a test about which the simulator has shown nothing.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // tryEffects runs the command on testdata/effects. It returns its output, and the number of native runs of each test.

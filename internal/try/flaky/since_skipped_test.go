@@ -3,8 +3,8 @@ package flaky
 import (
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 func TestSincePassesIfAllTestsSkip(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 // sourceTree reads the files of a package's module. It is safe for concurrent use.

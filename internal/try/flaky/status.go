@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/internal/base/words"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 // mentionsFailure reports whether the output of a native failure contains the position of a simulated one.

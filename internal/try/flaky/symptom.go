@@ -11,7 +11,7 @@ import (
 	"unicode"
 
 	"github.com/sequitur-kv/sequitur/internal/base/ginkgo"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 type symptomKind int

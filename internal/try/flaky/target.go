@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 // logResult relates the log of -from to the results of the search.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/netsim/program"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // shellVariables change from one command to the next, and are not settings.

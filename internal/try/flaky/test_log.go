@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 )
 
 // event is one line of go test -json; see "go doc test2json".

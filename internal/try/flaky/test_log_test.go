@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/base/secret"
+	"github.com/sequitur-kv/sequitur/internal/try/gotest"
 	"github.com/sequitur-kv/sequitur/internal/try/output"
-	"github.com/sequitur-kv/sequitur/netsim/program/gotest"
 )
 
 // logOf returns the log of TestA with the given output events, which has failed.
