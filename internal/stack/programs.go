@@ -17,8 +17,8 @@ import (
 	"sync"
 
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim/program"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
 const module = "github.com/sequitur-kv/sequitur"
@@ -46,7 +46,7 @@ func Build(ctx context.Context, flags ...string) *Programs {
 
 func build(ctx context.Context, pkg string, flags ...string) (*program.Program, error) {
 	// The version includes the state of the checkout, and would change the digests.
-	wasm, err := compile.Program(ctx, pkg, append(slices.Clip(flags), "-buildvcs=false")...)
+	wasm, err := wasmbuild.Program(ctx, pkg, append(slices.Clip(flags), "-buildvcs=false")...)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func buildNode(ctx context.Context, flags []string) (*program.Program, error) {
 	overlay, _ := json.Marshal(map[string]map[string]string{"Replace": { // strings always encode
 		filepath.Join(root, "httpnode", "guest.go"): filepath.Join(root, "internal", "stack", "guest", "httpnode.go.txt"),
 	}})
-	// Package compile reuses the last program only if the flags are the same, so the name depends only on the content.
+	// Package wasmbuild reuses the last program only if the flags are the same, so the name depends only on the content.
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = os.TempDir()

@@ -13,8 +13,8 @@ import (
 
 	"github.com/sequitur-kv/sequitur/internal/try/pasted"
 	"github.com/sequitur-kv/sequitur/internal/try/stepper"
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim/program"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 	"github.com/sequitur-kv/sequitur/netsim/program/servers"
 )
 
@@ -94,7 +94,7 @@ func (t *serviceCommand) buildPrograms(ctx context.Context, machines []*machineG
 
 // cheapHashesEnv is the environment variable that makes bcrypt use its lowest cost. Otherwise logins would take most of
 // the running time.
-const cheapHashesEnv = compile.CheapHashes + "=1"
+const cheapHashesEnv = wasmbuild.CheapHashes + "=1"
 
 // dirImportPath returns the import path of the current directory, or "". A program may use it to find files next to
 // its source.
@@ -120,7 +120,7 @@ func simulatedServerNames() string {
 
 // buildProgram compiles and loads a package. It is a variable so that tests can share builds.
 var buildProgram = func(ctx context.Context, step *progressLine, pkg string, flags []string) (*program.Program, error) {
-	wasm, err := compile.Program(ctx, pkg, flags...)
+	wasm, err := wasmbuild.Program(ctx, pkg, flags...)
 	if err != nil {
 		return nil, err
 	}

@@ -3,11 +3,10 @@
 // Package program runs ordinary Go programs as nodes of a simulated world. Their goroutines, net/http, timers and
 // files are all driven by one seed, and they can run alongside state machines.
 //
-//	wasm, err := compile.Program(ctx, "./cmd/server") // or programtest.Build in a test
-//	server, err := program.New(wasm)
+//	server := programtest.Build(t, "./cmd/server") // or New, with the output of the command netsim/program/build
 //	plan := lab.Plan[program.Message]{Nodes: lab.Nodes("s", 3, server.Boot), …}
 //
-// Package compile builds a program for WebAssembly, with a few lines of the standard library replaced. Package
+// Package wasmbuild builds a program for WebAssembly, with a few lines of the standard library replaced. Package
 // rewrite optimizes the code, and wazero runs it. All input reaches the program through the host calls in host_calls.go
 // and comes from the world: time, randomness, goroutine scheduling, connections and files. The same seed therefore
 // produces the same run, and netsim's faults, capsules, shrinker and failure traces work as for any other node.

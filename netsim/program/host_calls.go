@@ -26,7 +26,7 @@ var pollingCalls = map[string]bool{"clock_time_get": true, "sched_yield": true, 
 // negErrno negates an error number. Calls that return a file descriptor on success report errors this way.
 func negErrno(e errno) errno { return -e }
 
-// exportHostCalls registers the host calls with r: those of WASI, and those that package compile adds.
+// exportHostCalls registers the host calls with r: those of WASI, and those that package wasmbuild adds.
 func exportHostCalls(ctx context.Context, r wazero.Runtime) error {
 	for module, tables := range map[string][][]hostCall{
 		"wasi_snapshot_preview1": {processCalls, descriptorCalls, fileCalls},
@@ -162,7 +162,7 @@ func writeStringList(m api.Memory, a []uint64, list []string) errno {
 }
 
 // netsimCalls are the host calls beyond WASI, such as those for sockets, that the patched standard library makes (see
-// package compile).
+// package wasmbuild).
 var netsimCalls = []hostCall{
 	{"listen", "ii", func(p *process, _ api.Memory, a []uint64) errno {
 		l, err := p.node.stack.listen(uint32(a[0]), uint16(a[1]))

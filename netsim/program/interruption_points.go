@@ -15,7 +15,7 @@ import (
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// Package compile inserts a call to the runtime, an interruption point, before each statement of a program. The
+// Package wasmbuild inserts a call to the runtime, an interruption point, before each statement of a program. The
 // runtime counts the points. It calls the host when a goroutine is due to be interrupted (netsim.Interrupt), or has
 // run for so long without blocking that it should be preempted.
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
 // TestAnyCoreGivesTheSameRun checks that a run is the same with an empty core, while the core is recompiled, after
@@ -20,7 +20,7 @@ import (
 func TestAnyCoreGivesTheSameRun(t *testing.T) {
 	s := testWorld{seed: 7, nodes: "server count, a ask", faults: "at 300ms for 200ms crash server", end: netsim.Second}
 	want := runTester(t, s)
-	wasm, err := compile.Program(t.Context(), "./testdata/tester")
+	wasm, err := wasmbuild.Program(t.Context(), "./testdata/tester")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,7 +71,7 @@ func TestAnyCoreGivesTheSameRun(t *testing.T) {
 // TestDeepRecursion recurses deeper than wazero's stack allows. Calls through parts need twice as much stack.
 func TestDeepRecursion(t *testing.T) {
 	tier.Long(t)
-	wasm, err := compile.Program(t.Context(), "./testdata/recursion")
+	wasm, err := wasmbuild.Program(t.Context(), "./testdata/recursion")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,8 +53,8 @@ type Program struct {
 	module *compiledModule
 }
 
-// New creates a Program from the WebAssembly that package compile returns. It retains wasm, which must not be
-// modified. Functions are compiled to machine code on their first call and are then listed in the user's cache
+// New creates a Program from the WebAssembly that the command netsim/program/build writes. It retains wasm, which must
+// not be modified. Functions are compiled to machine code on their first call and are then listed in the user's cache
 // directory; New compiles the listed ones immediately.
 func New(wasm []byte) (*Program, error) {
 	m, err := newCompiledModule(wasm, sharedCalledFunctions())

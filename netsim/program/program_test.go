@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
 var (
@@ -30,7 +30,7 @@ func built(t testing.TB, pkg string, flags ...string) *Program {
 	defer building.Unlock()
 	key := fmt.Sprint(pkg, flags)
 	if programs[key] == nil {
-		wasm, err := compile.Program(context.Background(), pkg, flags...)
+		wasm, err := wasmbuild.Program(context.Background(), pkg, flags...)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
 // runRaceTest runs a test from testdata/races under the race detector, and returns its output.
@@ -25,7 +25,7 @@ const warning = "WARNING: DATA RACE"
 // TestRacesOfPatterns checks that racy patterns are reported within 20 seeds, and that synchronized ones never are.
 func TestRacesOfPatterns(t *testing.T) {
 	tier.Long(t)
-	wasm, err := compile.Tests(t.Context(), "./testdata/races", "-race")
+	wasm, err := wasmbuild.Tests(t.Context(), "./testdata/races", "-race")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
 // BenchmarkFirstStart measures the first start of an uncached program after another one from its module has run: go
@@ -32,7 +32,7 @@ func BenchmarkFirstStart(b *testing.B) {
 		if os.WriteFile(source, text, 0o600) != nil || os.WriteFile(overlay, list, 0o600) != nil {
 			b.Fatal("the overlay cannot be written")
 		}
-		wasm, err := compile.Program(context.Background(), "./testdata/tester", "-overlay", overlay)
+		wasm, err := wasmbuild.Program(context.Background(), "./testdata/tester", "-overlay", overlay)
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -14,10 +14,10 @@ var simulatorPolicies = []packagePolicy{
 		allow:    []string{"./netsim/program/sim"},
 		never:    portable,
 	},
-	{packages: "./netsim/program/compile", testAllow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program"}},
+	{packages: "./internal/wasmbuild", testAllow: []string{"./netsim", "./netsim/lab", "./netsim/netsimtest", "./netsim/program"}},
 	{packages: "./netsim/program/internal/races"},
-	{packages: "./netsim/program/internal/rewrite", testAllow: []string{"./netsim/program/compile"}},
-	{packages: "./netsim/program/build", allow: []string{"./netsim/program/compile"}},
+	{packages: "./netsim/program/internal/rewrite", testAllow: []string{"./internal/wasmbuild"}},
+	{packages: "./netsim/program/build", allow: []string{"./internal/wasmbuild"}},
 	{
 		// This package connects the simulation to real database servers, so it may import their drivers.
 		packages: "./netsim/program/outside",
@@ -27,10 +27,10 @@ var simulatorPolicies = []packagePolicy{
 		},
 	},
 	{packages: "./netsim/program/web", allow: []string{"./netsim", "./netsim/lab", "./netsim/program", "./internal/base/mark"}},
-	{packages: "./netsim/program/programtest", allow: []string{"./netsim/lab", "./netsim/program", "./netsim/program/compile", "./internal/base/secret"}},
+	{packages: "./netsim/program/programtest", allow: []string{"./netsim/lab", "./netsim/program", "./internal/wasmbuild", "./internal/base/secret"}},
 	{
 		packages:  "./netsim/program/servers",
-		allow:     []string{"./netsim/program", "./netsim/program/compile"},
+		allow:     []string{"./netsim/program", "./internal/wasmbuild"},
 		testAllow: []string{"./netsim", "./netsim/lab"},
 	},
 	{
@@ -45,7 +45,7 @@ var simulatorPolicies = []packagePolicy{
 		// depend on it.
 		packages:  "./netsim/program",
 		allow:     []string{"./netsim", "./netsim/program/internal/races", "./netsim/program/internal/rewrite", wazero, "golang.org/x/sys/unix"},
-		testAllow: []string{"./netsim/program/compile"},
+		testAllow: []string{"./internal/wasmbuild"},
 	},
 	// This package runs a machine on a real network and disk. No other package of the simulator may import it.
 	{packages: "./netsim/serve", allow: []string{"./netsim", "./core", "./httpnode/disk", "./internal/base/outbox"}},
@@ -149,7 +149,7 @@ var simulatorPolicies = []packagePolicy{
 		packages: "./internal/stack",
 		allow: []string{
 			"./client", "./core/release", "./internal/auth", "./internal/impact", "./internal/kvsim/faults", "./internal/kvsim/oracle", "./internal/kvsim/workload",
-			"./internal/stack/remote", "./netsim", "./netsim/lab", "./netsim/program", "./netsim/program/compile",
+			"./internal/stack/remote", "./netsim", "./netsim/lab", "./netsim/program", "./internal/wasmbuild",
 		},
 	},
 	{

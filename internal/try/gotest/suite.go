@@ -14,10 +14,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
 // Suite is the compiled tests of a package.
@@ -63,7 +63,7 @@ const defaultLimit = 590 * netsim.Second
 
 // Build compiles the tests of a package. It accepts the flags of go build.
 func Build(ctx context.Context, p Package, flags ...string) (*Suite, error) {
-	wasm, err := compile.Tests(ctx, p.ImportPath, flags...)
+	wasm, err := wasmbuild.Tests(ctx, p.ImportPath, flags...)
 	if err != nil {
 		return nil, err
 	}

@@ -11,11 +11,11 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 )
 
 func main() {
-	output, err := compile.Build(context.Background(), os.Args[1:]...)
+	output, err := wasmbuild.Build(context.Background(), os.Args[1:]...)
 	fmt.Fprint(os.Stderr, output)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

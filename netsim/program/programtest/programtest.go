@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim/program"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
 var (
@@ -31,7 +31,7 @@ func Build(t testing.TB, pkg string, flags ...string) *program.Program {
 	if p := built[key]; p != nil {
 		return p.With(p.Args...)
 	}
-	wasm, err := compile.Program(context.Background(), pkg, flags...)
+	wasm, err := wasmbuild.Program(context.Background(), pkg, flags...)
 	if err != nil {
 		t.Fatal(err)
 	}

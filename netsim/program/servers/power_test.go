@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 	"github.com/sequitur-kv/sequitur/netsim/program"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
 var seeds = flag.Uint64("servers", 0, "build the servers, and cut their power in so many seeds")
@@ -60,7 +60,7 @@ func programs(t *testing.T, s Server) (server, client *program.Program) {
 	if s.Name == "mysql" {
 		server.Args, server.Files = []string{"schema.sql"}, map[string]string{"schema.sql": schema}
 	}
-	wasm, err := compile.Program(t.Context(), "./"+s.Name, "-C", "testdata/clients")
+	wasm, err := wasmbuild.Program(t.Context(), "./"+s.Name, "-C", "testdata/clients")
 	if err != nil {
 		t.Fatal(err)
 	}

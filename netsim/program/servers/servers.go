@@ -15,8 +15,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 	"github.com/sequitur-kv/sequitur/netsim/program"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
 )
 
 // Server describes a ready-made server program, such as Redis or Kafka, that can run in the simulator.
@@ -100,7 +100,7 @@ func buildServerProgram(ctx context.Context, name string) (*program.Program, err
 	if err != nil {
 		return nil, err
 	}
-	wasm, err := compile.Program(ctx, ".", "-C", dir)
+	wasm, err := wasmbuild.Program(ctx, ".", "-C", dir)
 	if err != nil {
 		return nil, err
 	}

@@ -2,7 +2,7 @@
 // accesses are not ordered by synchronization.
 //
 // The runtime of a program built with -race reports the same events as it does natively: memory accesses and
-// synchronization. That part is in package compile. A Detector keeps a vector clock for each goroutine and each
+// synchronization. That part is in package wasmbuild. A Detector keeps a vector clock for each goroutine and each
 // synchronization address, and an access history for each word of memory. Ordered accesses are therefore never
 // reported.
 package races

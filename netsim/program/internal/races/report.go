@@ -16,7 +16,7 @@ type Access struct {
 }
 
 // EncodeAsWords encodes the report in at most maxWords 64-bit words, for the simulated process to print. See
-// std/race-report.go.txt in package compile.
+// std/race-report.go.txt in package wasmbuild.
 func (r *Report) EncodeAsWords(maxWords int) []uint64 {
 	words, most := []uint64{uint64(r.Address)}, (maxWords-11)/4
 	for _, a := range []Access{r.Now, r.Before} {

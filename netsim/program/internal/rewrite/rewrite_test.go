@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
-	"github.com/sequitur-kv/sequitur/netsim/program/compile"
+	"github.com/sequitur-kv/sequitur/internal/wasmbuild"
 )
 
 // The behavior of rewritten code is tested in package program, where TestAsOnLinux compares it with native code.
@@ -17,7 +17,7 @@ import (
 func linux(t *testing.T) ([]byte, *Module) {
 	t.Helper()
 	tier.Long(t)
-	wasm, err := compile.Program(t.Context(), "../../testdata/linux")
+	wasm, err := wasmbuild.Program(t.Context(), "../../testdata/linux")
 	if err != nil {
 		t.Fatal(err)
 	}
