@@ -30,7 +30,7 @@ var checkerPolicies = []packagePolicy{
 		},
 		never: portable,
 	},
-	{packages: "./checker/corpus", testAllow: []string{"./checker", "./checker/format", "./checker/linear"}},
+	{packages: "./internal/test/corpus", testAllow: []string{"./checker", "./checker/format", "./checker/linear"}},
 	{
 		// This package is the reference implementation that the checker's tests compare their results with.
 		packages: "./checker/internal/oracle", pure: true,
