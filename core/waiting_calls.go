@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/heap"
+	"github.com/sequitur-kv/sequitur/core/internal/heap"
 	"github.com/sequitur-kv/sequitur/core/internal/loader"
 )
 

@@ -32,7 +32,7 @@ func TestUsage(t *testing.T) {
 
 func TestNotMain(t *testing.T) {
 	tier.Long(t)
-	err := run(t.Context(), []string{"-o", t.TempDir(), "../../core/heap"}, io.Discard, io.Discard)
+	err := run(t.Context(), []string{"-o", t.TempDir(), "../../core/internal/heap"}, io.Discard, io.Discard)
 	if want := "is not a main package"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/sequitur-kv/sequitur/core/heap"
+	"github.com/sequitur-kv/sequitur/core/internal/heap"
 	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
 
