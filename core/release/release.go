@@ -21,10 +21,11 @@ const (
 	V050 Number = 5_000
 	V060 Number = 6_000
 	V070 Number = 7_000
+	V080 Number = 8_000
 
 	// Current is the release number of this source tree. It changes with every release, so a format or a protocol
 	// must name a Feature instead.
-	Current = V070
+	Current = V080
 	// Formats is the latest release that has added a format which a cluster may use only once all members know it.
 	Formats = V070
 	// OldestPeer is the oldest release that can share a cluster with Current.
@@ -48,7 +49,8 @@ func All() []Release {
 		{V040, "6188110", "2026-12-26"},
 		{V050, "109f8ed3", "2026-12-29"},
 		{V060, "08937433", "2027-01-01"},
-		{V070, "", "unreleased"},
+		{V070, "96c29725", "2027-01-09"},
+		{V080, "", "unreleased"},
 	}
 }
 
