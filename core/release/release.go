@@ -39,8 +39,7 @@ type Release struct {
 	Date   string // or "unreleased"
 }
 
-// All returns the releases, the oldest first. A new release needs a row here, the commit of the
-// release before it, a heading in CHANGELOG.md, and "go test -write" in internal/test/compat.
+// All returns the releases, the oldest first. CONTRIBUTING.md lists the steps for a new one.
 func All() []Release {
 	return []Release{
 		{V010, "931a961", "2026-11-29"},
@@ -58,6 +57,12 @@ func All() []Release {
 func Earlier() []Release {
 	all := All()
 	return all[:len(all)-1]
+}
+
+// Last returns the latest release before Current.
+func Last() Release {
+	earlier := Earlier()
+	return earlier[len(earlier)-1]
 }
 
 // Tag returns the git tag of the release.

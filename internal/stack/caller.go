@@ -25,10 +25,6 @@ type call struct {
 	node      int // the only node that the store is configured with, or -1
 	final     bool
 	hasToken  bool // the session has had a response before
-	tooEarly  bool // it needs the current release, and the upgrade was not complete
-
-	beforeUpgrade bool // a node still ran an earlier release when it returned
-	afterUpgrade  bool // all nodes had the current formats when it began
 
 	invoked, returned netsim.Time
 	reply             *remote.Reply // nil until it has returned
@@ -123,7 +119,6 @@ func (c *caller) Receive(now netsim.Clock, _ netsim.NodeID, m message, out *outb
 	if err := json.Unmarshal([]byte(m.Body), done.reply); err != nil {
 		panic(fmt.Errorf("decoding the result of %s: %w", done.name, err))
 	}
-	done.beforeUpgrade = c.run.operator.hasOlderFormats() && c.run.operator.upgradedNodes < c.run.nodes
 	if result := done.forOracle(); result.Status.Definite() {
 		c.seen.Remember(&result)
 	}
@@ -181,7 +176,6 @@ func (c *caller) newCall(o *lab.Operation) *call {
 	next.Timeout = o.Timeout.Duration()
 	next.Canceled = planned.canceled
 	next.Revisions = r.usesRevisions()
-	next.afterUpgrade = !r.operator.hasOlderFormats()
 	switch planned.Kind {
 	case workload.Read:
 		next.Method = remote.Read
@@ -203,12 +197,6 @@ func (c *caller) newCall(o *lab.Operation) *call {
 		} else if !c.completeWrite(next, &planned) {
 			return nil
 		}
-	}
-	planned.Changes = next.Changes
-	// Such a call cannot succeed, so it should not hold up the client.
-	if planned.needsCurrentRelease() && r.operator.hasOlderFormats() {
-		next.tooEarly = true
-		next.Timeout = min(next.Timeout, (second / 5).Duration())
 	}
 
 	next.Store = remote.Store{Name: r.cast.Clients[c.index], Nodes: r.addresses(), TLS: r.operator.clientsUseTLS}

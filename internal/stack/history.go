@@ -172,8 +172,7 @@ func (c *call) status() oracle.Status {
 // forOracle converts a call that has returned, without the facts about the faults.
 func (c *call) forOracle() oracle.Call {
 	o := oracle.Call{Name: c.name, Session: c.Session, Invoked: c.invoked.Duration(), Returned: c.returned.Duration(), Status: c.status()}
-	o.BeforeUpgrade = c.beforeUpgrade
-	o.ExpectsRevisions = c.Revisions && c.afterUpgrade && c.returnsRevisions()
+	o.ExpectsRevisions = c.Revisions && c.returnsRevisions()
 	if c.Changes == nil {
 		c.convertRead(&o)
 		return o

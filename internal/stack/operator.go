@@ -40,7 +40,6 @@ type operator struct {
 	done          bool        // all operations have ended
 	endedAt       netsim.Time // of the latest operation
 	clientsUseTLS bool
-	upgradedNodes int         // that start with the current release
 	upgradedAt    netsim.Time // when every node had reported the current release as the minimum, or zero
 	reshardedAt   netsim.Time // of the first request, or zero
 	restarts      []outage
@@ -60,11 +59,6 @@ type abandoned struct{}
 func newOperator(r *run) *operator { return &operator{run: r} }
 
 func (o *operator) isDone() bool { return o.done }
-
-// hasOlderFormats reports whether features that need the current formats may still be waiting for the upgrade.
-func (o *operator) hasOlderFormats() bool {
-	return o.run.procedure == upgrade && o.run.from < release.Formats && o.upgradedAt == 0
-}
 
 // members returns the servers that have power.
 func (o *operator) members() (nodes []int) {
@@ -249,10 +243,7 @@ func (o *operator) expectRejection(kind, header string) {
 }
 
 func (o *operator) upgrade(first int) {
-	o.rollingRestart(first, "with release "+release.Current.String(), func(s *settings) {
-		s.previous = false
-		o.upgradedNodes++
-	})
+	o.rollingRestart(first, "with release "+release.Current.String(), func(s *settings) { s.previous = false })
 	for _, node := range o.members() {
 		o.poll([]int{node}, message{Path: "/sequitur/nodes"}, 2*pollInterval, func(response message) bool {
 			return strings.Contains(response.Body, fmt.Sprintf(`"min-release":"%v"`, release.Formats))

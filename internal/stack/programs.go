@@ -25,22 +25,18 @@ const module = "github.com/sequitur-kv/sequitur"
 
 // Programs supplies the programs of a run. Each function is called for every run that needs its program.
 type Programs struct {
-	Node    func() (*program.Program, error)                    // kvnode, with package guest
-	Earlier map[release.Number]func() (*program.Program, error) // kvnode of each earlier release
-	App     func() (*program.Program, error)
+	Node     func() (*program.Program, error) // kvnode, with package guest
+	Released func() (*program.Program, error) // kvnode of the last release
+	App      func() (*program.Program, error)
 }
 
 // Build returns programs that are compiled on first use, from the checkout that contains the current directory. flags
-// are passed to go build, except for earlier releases.
+// are passed to go build, except for the last release.
 func Build(ctx context.Context, flags ...string) *Programs {
-	earlier := make(map[release.Number]func() (*program.Program, error))
-	for _, r := range release.Earlier() {
-		earlier[r.Number] = sync.OnceValues(func() (*program.Program, error) { return buildRelease(ctx, r) })
-	}
 	return &Programs{
-		Node:    sync.OnceValues(func() (*program.Program, error) { return buildNode(ctx, flags) }),
-		Earlier: earlier,
-		App:     sync.OnceValues(func() (*program.Program, error) { return build(ctx, module+"/internal/stack/app", flags...) }),
+		Node:     sync.OnceValues(func() (*program.Program, error) { return buildNode(ctx, flags) }),
+		Released: sync.OnceValues(func() (*program.Program, error) { return buildRelease(ctx, release.Last()) }),
+		App:      sync.OnceValues(func() (*program.Program, error) { return build(ctx, module+"/internal/stack/app", flags...) }),
 	}
 }
 

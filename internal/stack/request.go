@@ -22,7 +22,7 @@ const (
 	rejoin  workload.Kind = "rejoin"  // removes the operation's node, adds it again, and restarts it
 	reuse   workload.Kind = "reuse"   // gives the address of the operation's node to another cluster for a while
 	rollout workload.Kind = "rollout" // restarts each node at a new IP address; see nameCaches
-	upgrade workload.Kind = "upgrade" // "Rolling upgrade"; the scenario's nodes start with an earlier release
+	upgrade workload.Kind = "upgrade" // "Rolling upgrade"; the scenario's nodes start with the last release
 )
 
 // request is an operation of the workload, made with a consistency setting. It implements lab.Request.
@@ -119,13 +119,6 @@ func (r *request) isForOperator() bool {
 // first.
 func (r *request) usesOwnStore() bool {
 	return r.Aside || r.Once || r.Kind == workload.Resend || r.Kind == workload.Snapshot
-}
-
-// needsCurrentRelease reports whether the request fails until an upgrade is complete.
-func (r *request) needsCurrentRelease() bool {
-	isRead := r.Kind == workload.Read || r.Kind == workload.List
-	return isRead && r.setting == client.Strong || r.UsesRevisions() || r.End != "" || r.Kind == workload.List && r.Reversed ||
-		slices.ContainsFunc(r.Changes, func(c oracle.Change) bool { return c.KeepTTL || c.Action == oracle.Touch })
 }
 
 // acquisition returns the change that acquires a lease, or nil.

@@ -73,7 +73,7 @@ func (r *run) loadPrograms() (err error) {
 		return err
 	}
 	if r.procedure == upgrade {
-		if r.previous, err = r.programs.Earlier[r.from](); err != nil {
+		if r.previous, err = r.programs.Released(); err != nil {
 			return err
 		}
 	}

@@ -38,29 +38,26 @@ const (
 // Scenario is a cluster with a procedure for its operator. It implements lab.System and lab.Runner.
 type Scenario struct {
 	name          string
-	nodes, shards int            // at the start
-	procedure     workload.Kind  // or ""
-	from          release.Number // for an upgrade: the release that the nodes run at the start
+	nodes, shards int           // at the start
+	procedure     workload.Kind // or ""
 	programs      *Programs
 }
 
 // Scenarios returns all scenarios.
 func Scenarios(p *Programs) []Scenario {
-	earlier := release.Earlier()
 	return []Scenario{
-		{"stack-basic", 3, 1, "", 0, p},
-		{"stack-shards", 6, 2, "", 0, p},
-		{"stack-secure", 3, 1, secure, 0, p},
-		{"stack-replace", 3, 1, replace, 0, p},
-		{"stack-upgrade", 3, 1, upgrade, release.V050, p}, // the last release with older formats
-		{"stack-upgrade-latest", 3, 1, upgrade, earlier[len(earlier)-1].Number, p},
-		{outagesName, 3, 1, "", 0, p},
-		{patternsName, 3, 1, rejoin, 0, p},
-		{"stack-reuse", 3, 1, reuse, 0, p},
-		{"stack-rollout", 3, 1, rollout, 0, p},
-		{balancerName, 3, 1, "", 0, p},
-		{cancelName, 3, 1, "", 0, p},
-		{jobsName, 3, 1, "", 0, p},
+		{"stack-basic", 3, 1, "", p},
+		{"stack-shards", 6, 2, "", p},
+		{"stack-secure", 3, 1, secure, p},
+		{"stack-replace", 3, 1, replace, p},
+		{"stack-upgrade", 3, 1, upgrade, p},
+		{outagesName, 3, 1, "", p},
+		{patternsName, 3, 1, rejoin, p},
+		{"stack-reuse", 3, 1, reuse, p},
+		{"stack-rollout", 3, 1, rollout, p},
+		{balancerName, 3, 1, "", p},
+		{cancelName, 3, 1, "", p},
+		{jobsName, 3, 1, "", p},
 	}
 }
 
@@ -81,9 +78,6 @@ func Find(p *Programs, name string) (lab.System, error) {
 // Name implements lab.System.
 func (s Scenario) Name() string { return s.name }
 
-// UpgradesFrom returns the release from which the scenario upgrades its nodes, or zero.
-func (s Scenario) UpgradesFrom() release.Number { return s.from }
-
 // String describes the scenario in one line.
 func (s Scenario) String() string {
 	if s.runsPatterns() {
@@ -93,8 +87,8 @@ func (s Scenario) String() string {
 	if s.procedure != "" {
 		text += fmt.Sprintf("; the operator runs the procedure %q", s.procedure)
 	}
-	if s.from != 0 {
-		text += fmt.Sprintf(" from release %v", s.from)
+	if s.procedure == upgrade {
+		text += fmt.Sprintf(" from release %v", release.Last().Number)
 	}
 	return text
 }

@@ -61,7 +61,7 @@ func (r *run) checkService() *lab.Failure {
 			return r.failure(ruleEnds, c, fmt.Sprintf("%s has returned long after its timeout of %v", c.name, c.Timeout))
 		case c.reply.Violation != "":
 			return r.failure(rulePattern, c, c.reply.Violation)
-		case (c.reply.Code == client.Invalid || c.reply.Code == client.Denied) && c.status() != oracle.Reused && !c.tooEarly:
+		case (c.reply.Code == client.Invalid || c.reply.Code == client.Denied) && c.status() != oracle.Reused:
 			return r.failure(ruleAccepted, c, fmt.Sprintf("%s failed with the code %q", c.name, c.reply.Code))
 		case c.didWithoutQuorum() && r.mustUseQuorum(c):
 			return r.failure(ruleUsesQuorum, c, fmt.Sprintf("%s did without a quorum, although %s", c.name, healthy))
@@ -122,7 +122,7 @@ func (r *run) mustUseQuorum(c *call) bool {
 // mustSucceed reports whether a call had to succeed.
 func (r *run) mustSucceed(c *call) bool {
 	hadTime := c.final || c.Timeout >= patience.Duration() || r.hadTimeToLearn(c)
-	if c.tooEarly || !hadTime || c.Waits && r.mayFindLeaseHeld(c) {
+	if !hadTime || c.Waits && r.mayFindLeaseHeld(c) {
 		return false
 	}
 	// Without an idempotency key, a write cannot be repeated if it meets a broken node, or a connection that a fault has

@@ -240,14 +240,8 @@ func TestStackFindsPlanted(t *testing.T) {
 				return
 			}
 			programs := stack.Build(t.Context(), "-overlay", overlay)
-			programs.Earlier = builtStack.Earlier
-			builds := []func() (*program.Program, error){programs.Node, programs.App}
-			for _, s := range stack.Scenarios(programs) {
-				if build := programs.Earlier[s.UpgradesFrom()]; build != nil {
-					builds = append(builds, build)
-				}
-			}
-			for _, build := range builds {
+			programs.Released = builtStack.Released
+			for _, build := range []func() (*program.Program, error){programs.Node, programs.Released, programs.App} {
 				if _, err := build(); err != nil {
 					t.Fatal(err)
 				}

@@ -52,17 +52,14 @@ func run() (status int, err error) {
 	programs := stack.Build(context.Background(), flags...)
 	programs.Node = orExit(programs.Node)
 	programs.App = orExit(programs.App)
-	for number, build := range programs.Earlier {
-		programs.Earlier[number] = orExit(build)
-	}
+	programs.Released = orExit(programs.Released)
 	return command.Main(command.Program{
 		Name:  "stack",
 		Short: "Test kvnode and the Go client under simulated faults",
 		Long: `stack runs real kvnode processes and the real Go client in the simulator, under the mixed workload
 and the swarm's faults, and checks what the client returns. The scenario stack mixes the others:
-stack-basic, stack-shards, stack-secure, stack-replace, stack-upgrade, stack-upgrade-latest,
-stack-outages, stack-patterns, stack-reuse, stack-rollout, stack-balancer, stack-cancel and
-stack-jobs.`,
+stack-basic, stack-shards, stack-secure, stack-replace, stack-upgrade, stack-outages,
+stack-patterns, stack-reuse, stack-rollout, stack-balancer, stack-cancel and stack-jobs.`,
 		Systems: []lab.System{stack.Swarm(programs)},
 		Find:    func(name string) (lab.System, error) { return stack.Find(programs, name) },
 		Figures: func() command.Stats { return new(stats) },
