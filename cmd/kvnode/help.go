@@ -20,8 +20,7 @@ func groupFlagsInHelp(root *cobra.Command) {
 	})
 }
 
-// rootUsage returns the part of kvnode --help that follows the description. It does not wrap lines, because
-// internal/test/compat expects a flag and its variable on the same line.
+// rootUsage returns the part of kvnode --help that follows the description.
 func rootUsage(root *cobra.Command) string {
 	w := new(strings.Builder)
 	w.WriteString("Usage:\n  kvnode [flags]\n  kvnode [command]\n\nAvailable Commands:\n")

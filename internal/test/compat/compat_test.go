@@ -1,17 +1,16 @@
-// Package compat checks that this tree is compatible with every release, so that programs and scripts written for
-// one keep working. It is a separate module, so that importers of the store do not depend on its tools.
+// Package compat checks that what users have written keeps working: Go programs against the documented packages,
+// scripts with the documented commands, and capsules. It is a separate module, so that importers of the store do not
+// depend on its tools.
 package compat
 
 import (
-	"cmp"
 	"flag"
-	"os"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
-
-	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 const (
@@ -19,16 +18,7 @@ const (
 	today  = "../../.."
 )
 
-var write = flag.Bool("write", false, "record the flags and results of the releases' programs in testdata")
-
-// releases returns the commits to compare with, by name. After adding a release, run go test -write.
-func releases() map[string]string {
-	commits := map[string]string{"47f359b": "47f359b"} // between 0.1.0 and 0.2.0, without a number
-	for _, r := range release.Earlier() {
-		commits[r.Number.String()] = r.Commit
-	}
-	return commits
-}
+var write = flag.Bool("write", false, "rewrite the results or capsules of the selected tests in testdata")
 
 // run runs a program that must succeed, and returns its standard output.
 func run(t *testing.T, dir, program string, args ...string) string {
@@ -52,31 +42,20 @@ func tree(t *testing.T, commit string) string {
 	return dir
 }
 
-// built holds the directories that programs has filled during this run.
-var built = map[string]bool{}
+// buildPrograms builds into a lasting directory, so that go build links only the programs that have changed.
+var buildPrograms = sync.OnceValue(func() error {
+	args := []string{"-C", today, "build", "-o", "bin/compat/", "./cmd/kvnode", "./cmd/simulate", "./cmd/judge", "./cmd/try"}
+	if output, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+		return fmt.Errorf("go build: %w\n%s", err, output)
+	}
+	return nil
+})
 
-// programs builds the programs of a commit, or of this tree if commit is empty, and returns their directory. They are
-// kept under bin/, because a release takes minutes to build and never changes.
-func programs(t *testing.T, commit string) string {
+// programs returns the directory with the programs of this tree.
+func programs(t *testing.T) string {
 	t.Helper()
-	bin := absolute(t, filepath.Join(today, "bin", "compat", cmp.Or(commit, "today")))
-	if built[bin] {
-		return bin
-	}
-	source := today
-	if commit != "" {
-		source = tree(t, commit)
-	}
-	dirs, err := os.ReadDir(filepath.Join(source, "cmd"))
-	must(t, err)
-	for _, dir := range dirs {
-		program := filepath.Join(bin, dir.Name())
-		if _, err := os.Stat(program); err != nil || commit == "" {
-			run(t, source, "go", "build", "-o", program, "./cmd/"+dir.Name())
-		}
-	}
-	built[bin] = true
-	return bin
+	must(t, buildPrograms())
+	return absolute(t, filepath.Join(today, "bin", "compat"))
 }
 
 func must(t *testing.T, err error) {

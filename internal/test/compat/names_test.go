@@ -14,26 +14,33 @@ import (
 	"testing"
 
 	"golang.org/x/exp/apidiff"
+
+	"github.com/sequitur-kv/sequitur/core/release"
 )
 
-// accepted lists the incompatible changes that are allowed, with their reasons.
-var accepted = map[string]string{
-	"./core/release.Current: value changed from 4000 to 7000": "it names the release of the tree",
-	"./core/release.Current: value changed from 5000 to 7000": "it names the release of the tree",
-	"./core/release.Current: value changed from 6000 to 7000": "it names the release of the tree",
-	"./core/release.Formats: value changed from 6000 to 7000": "it names the latest release with a new format",
-	"./httpnode/backup.Format: value changed from 1 to 2":     "it names the newest format, and both are read",
-	"./core/wire.Listing: old is comparable, new is not":      "0.3.0 has released its field Keys, a slice: no type can have both",
+// documented lists the packages in the table of docs/packages.md.
+var documented = []string{
+	"./client", "./client/storetest",
+	"./httpnode", "./httpnode/disk", "./httpnode/backup",
+	"./netsim", "./netsim/lab", "./netsim/netsimtest",
+	"./netsim/serve", "./netsim/explore", "./netsim/picture", "./netsim/lab/command", "./netsim/lab/tab",
+	"./netsim/program", "./netsim/program/programtest", "./netsim/program/sim", "./netsim/program/web",
+	"./netsim/program/servers", "./netsim/program/outside", "./netsim/program/keep",
+	"./checker", "./checker/format", "./checker/linear", "./checker/record", "./checker/draw",
 }
 
-// TestNames checks that every exported name of every release still exists with a compatible type.
+// accepted lists the incompatible changes since the last release, with their reasons. Each needs an upgrade step in the
+// changelog.
+var accepted = map[string]string{}
+
+// TestNames checks that every exported name of the documented packages in the last release still exists with a
+// compatible type, unless that release has deprecated it.
 func TestNames(t *testing.T) {
-	now, unused := load(t, today), maps.Clone(accepted)
-	for name, commit := range releases() {
-		for _, message := range incompatibilities(load(t, tree(t, commit)), now) {
-			if delete(unused, message); accepted[message] == "" {
-				t.Errorf("since %s: %s", name, message)
-			}
+	last, unused := release.Last(), maps.Clone(accepted)
+	old := load(t, tree(t, last.Commit), removeDeprecated, documented...)
+	for _, message := range incompatibilities(old, load(t, today, nil, documented...)) {
+		if delete(unused, message); accepted[message] == "" {
+			t.Errorf("since %v: %s", last.Number, message)
 		}
 	}
 	for message := range unused {
@@ -100,15 +107,47 @@ func (c checked) Import(path string) (*types.Package, error) {
 	return cmp.Or(c[path], c["vendor/"+path]), nil // the standard library vendors some modules
 }
 
-// load returns the importable packages of a tree. It type-checks declarations only, and compiles nothing.
-func load(t *testing.T, dir string) *apidiff.Module {
+// removeDeprecated removes the deprecated declarations from a file. It blanks the names of constants and fields instead,
+// because their positions matter.
+func removeDeprecated(file *ast.File) {
+	isDeprecated := func(doc *ast.CommentGroup) bool { return strings.Contains("\n"+doc.Text(), "\nDeprecated:") }
+	blankIf := func(deprecated bool, names []*ast.Ident) {
+		for _, name := range names {
+			if deprecated {
+				name.Name = "_"
+			}
+		}
+	}
+	file.Decls = slices.DeleteFunc(file.Decls, func(decl ast.Decl) bool {
+		switch decl := decl.(type) {
+		case *ast.FuncDecl:
+			return isDeprecated(decl.Doc)
+		case *ast.GenDecl:
+			decl.Specs = slices.DeleteFunc(decl.Specs, func(spec ast.Spec) bool {
+				declared, ok := spec.(*ast.TypeSpec)
+				return ok && isDeprecated(declared.Doc)
+			})
+			return isDeprecated(decl.Doc)
+		}
+		return false
+	})
+	for node := range ast.Preorder(file) {
+		switch node := node.(type) {
+		case *ast.ValueSpec:
+			blankIf(isDeprecated(node.Doc) || isDeprecated(node.Comment), node.Names)
+		case *ast.Field:
+			blankIf(isDeprecated(node.Doc) || isDeprecated(node.Comment), node.Names)
+		}
+	}
+}
+
+// load returns the importable packages of a tree that match the patterns. If edit is not nil, it first applies to their
+// files. load type-checks declarations only, and compiles nothing.
+func load(t *testing.T, dir string, edit func(*ast.File), patterns ...string) *apidiff.Module {
 	t.Helper()
 	t.Setenv("CGO_ENABLED", "0")
 	m, all, positions := &apidiff.Module{Path: module}, checked{"unsafe": types.Unsafe}, token.NewFileSet()
-	args := []string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,DepOnly,Name", "./..."}
-	if dir == today {
-		args = append(args, "./cmd/simulate/planted/mutants/on") // go.mod hides it from patterns
-	}
+	args := append([]string{"list", "-deps", "-json=ImportPath,Dir,GoFiles,DepOnly,Name"}, patterns...)
 	listed := json.NewDecoder(strings.NewReader(run(t, dir, "go", args...)))
 	for listed.More() { // in dependency order
 		var p struct {
@@ -125,12 +164,15 @@ func load(t *testing.T, dir string) *apidiff.Module {
 		}
 		files := make([]*ast.File, len(p.GoFiles))
 		for i, name := range p.GoFiles {
-			if files[i], err = parser.ParseFile(positions, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution); err != nil {
-				t.Fatal(err)
+			files[i], err = parser.ParseFile(positions, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution|parser.ParseComments)
+			must(t, err)
+			if edit != nil && !p.DepOnly {
+				edit(files[i])
 			}
 		}
-		config := types.Config{Importer: all, IgnoreFuncBodies: true}
-		if all[p.ImportPath], err = config.Check(p.ImportPath, positions, files, nil); err != nil {
+		// Unexported helpers may refer to the names that edit has removed.
+		config := types.Config{Importer: all, IgnoreFuncBodies: true, Error: func(error) {}}
+		if all[p.ImportPath], err = config.Check(p.ImportPath, positions, files, nil); err != nil && edit == nil {
 			t.Fatal(err)
 		}
 		if !p.DepOnly && !isInternal(p.ImportPath) {

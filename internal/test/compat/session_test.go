@@ -6,14 +6,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"golang.org/x/tools/txtar"
-
-	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 // A session is a file of testdata/commands. The README there describes the format.
@@ -23,17 +20,13 @@ type session struct {
 	files []txtar.File
 }
 
-// A line is a line of a session's script, with the results below it.
+// A line is a line of a session's script, with the result below it.
 type line struct {
 	text    string
-	command string   // empty for a comment or a directive
+	command string   // empty for a comment
 	checked bool     // its result is compared
 	fields  []string // the paths to compare besides the exit code
-	since   release.Number
-
-	results    map[release.Number]result
-	excepted   []release.Number
-	exceptions []string // the text of the lines that list them
+	want    string   // the recorded result
 }
 
 // A result maps "exit" to the exit code of a command, and paths to the values in its output.
@@ -47,37 +40,21 @@ func (r result) String() string {
 	return strings.TrimSpace(text.String())
 }
 
-// satisfies reports whether r has all the values of released. It may have more, since later releases add fields.
-func (r result) satisfies(released result) bool {
-	common := result{}
-	for path := range released {
-		if value, ok := r[path]; ok {
-			common[path] = value
-		}
-	}
-	return common.String() == released.String()
-}
-
 func readSession(t *testing.T, path string) *session {
 	t.Helper()
 	archive, err := txtar.ParseFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s, since := &session{path: path, files: archive.Files}, release.V010
+	must(t, err)
+	s := &session{path: path, files: archive.Files}
 	for text := range strings.Lines(string(archive.Comment)) {
 		text = strings.TrimSuffix(text, "\n")
-		l := &line{text: text, since: since, results: map[release.Number]result{}}
+		l := &line{text: text}
 		switch first, rest, _ := strings.Cut(text, " "); {
 		case strings.HasPrefix(text, "\t"):
-			if len(s.lines) == 0 || !s.lines[len(s.lines)-1].addResult(text) {
-				t.Fatalf("%s: %q is neither a result nor an exception of a $ line", path, text)
+			if len(s.lines) == 0 || !s.lines[len(s.lines)-1].checked {
+				t.Fatalf("%s: the result %q does not follow a $ line", path, text)
 			}
+			s.lines[len(s.lines)-1].want = text[1:]
 			continue
-		case first == "since":
-			if since = release.Parse(rest); since == 0 {
-				t.Fatalf("%s: %q names no release", path, text)
-			}
 		case first == "$":
 			command, fields, _ := strings.Cut(rest, "  # ")
 			l.command, l.fields, l.checked = command, strings.Fields(fields), true
@@ -89,55 +66,17 @@ func readSession(t *testing.T, path string) *session {
 	return s
 }
 
-// addResult parses a result or an exception, and reports whether it is valid.
-func (l *line) addResult(text string) bool {
-	head, rest, _ := strings.Cut(text[1:], ": ")
-	head, isException := strings.CutPrefix(head, "except ")
-	var r result
-	if isException {
-		l.exceptions = append(l.exceptions, text)
-	} else if json.Unmarshal([]byte(rest), &r) != nil {
-		return false
-	}
-	for word := range strings.FieldsSeq(head) {
-		switch n := release.Parse(word); {
-		case n == 0:
-			return false
-		case isException:
-			l.excepted = append(l.excepted, n)
-		default:
-			l.results[n] = r
-		}
-	}
-	return l.checked && rest != ""
-}
-
-// save rewrites the file. Releases with the same result share a line.
+// save rewrites the file.
 func (s *session) save(t *testing.T) {
 	t.Helper()
-	var script []string
+	archive := &txtar.Archive{Files: s.files}
 	for _, l := range s.lines {
-		var distinct []string
-		numbers := map[string][]string{}
-		for _, r := range release.Earlier() {
-			if recorded, ok := l.results[r.Number]; ok {
-				text := recorded.String()
-				if !slices.Contains(distinct, text) {
-					distinct = append(distinct, text)
-				}
-				numbers[text] = append(numbers[text], r.Number.String())
-			}
+		archive.Comment = fmt.Appendln(archive.Comment, l.text)
+		if l.checked {
+			archive.Comment = fmt.Appendln(archive.Comment, "\t"+l.want)
 		}
-		script = append(script, l.text)
-		for _, text := range distinct {
-			script = append(script, fmt.Sprintf("\t%s: %s", strings.Join(numbers[text], " "), text))
-		}
-		script = append(script, l.exceptions...)
 	}
-	archive := &txtar.Archive{Comment: []byte(strings.Join(script, "\n") + "\n"), Files: s.files}
-	if err := os.WriteFile(s.path, txtar.Format(archive), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(s.path, txtar.Format(archive), 0o644))
 }
 
 // resultOf selects the fields of l from the output of its command.

@@ -15,7 +15,20 @@ const releasedSource = `
 -- a
 type Old struct{ N int }
 func (Old) Size() int
-type Other struct{ N int }
+type Other struct {
+	N int
+	// Deprecated: Use N.
+	M int
+}
+// Deprecated: Use Other.
+type Former = Other
+// Deprecated: Use N.
+func (Former) Count() int
+const (
+	// Deprecated: Use Second.
+	First = iota
+	Second
+)
 -- internal/first
 type Config struct{ Secret string }
 -- b
@@ -25,13 +38,15 @@ type Outer struct{ a.Old }
 func Use(a.Old, Settings)
 `
 
-// renamedSource is compatible with releasedSource: it renames one type and moves another, and keeps the released names.
+// renamedSource is compatible with releasedSource: it renames one type and moves another, and keeps the released
+// names that are not deprecated.
 const renamedSource = `
 -- a
 type New struct{ N int }
 type Old = New
 func (New) Size() int
 type Other struct{ N int }
+const Second = 1
 -- internal/second
 type Config struct{ Secret string }
 -- b
@@ -41,8 +56,8 @@ type Outer struct{ a.Old }
 func Use(a.New, Settings)
 `
 
-// TestPlantedBreaks checks that a rename behind an alias is accepted, and that it does not hide a real break.
-func TestPlantedBreaks(t *testing.T) {
+// TestIncompatibilities checks that aliases and the removal of deprecated names are accepted, and hide no real break.
+func TestIncompatibilities(t *testing.T) {
 	for _, test := range []struct{ name, from, to, want string }{
 		{"compatible", "", "", ""},
 		{"no alias", "type Old = New", "type Old New", "./b.Use: changed"},
@@ -50,6 +65,7 @@ func TestPlantedBreaks(t *testing.T) {
 		{"parameter of another type", "Use(a.New", "Use(a.Other", "./b.Use: changed"},
 		{"embedded field renamed", "struct{ a.Old }", "struct{ a.New }", "./b.Outer.Old: removed"},
 		{"field removed", "New struct{ N int }", "New struct{}", "./a.Old.N: removed"},
+		{"constant removed", "const Second = 1", "", "./a.Second: removed"},
 		{"method removed", "func (New) Size() int", "", "./a.Old.Size: removed"},
 		{"pointer receiver", "func (New)", "func (*New)", "./a.Old.Size: removed"},
 		{"field of an internal type removed", "Secret string", "", "./b.Settings.Secret: removed"},
@@ -67,7 +83,7 @@ func TestPlantedBreaks(t *testing.T) {
 // loadSource loads a module from a text in which each package follows a line "-- DIRECTORY".
 func loadSource(t *testing.T, source string) *apidiff.Module {
 	t.Helper()
-	files := map[string]string{"go.mod": "module " + module + "\ngo 1.26\n"}
+	files := map[string]string{"go.mod": "module " + module + "\ngo 1.27\n"}
 	for _, section := range strings.Split(source, "\n-- ")[1:] {
 		dir, body, _ := strings.Cut(section, "\n")
 		files[dir+"/source.go"] = "package " + filepath.Base(dir) + "\n" + strings.ReplaceAll(body, "MODULE", module)
@@ -82,5 +98,5 @@ func loadSource(t *testing.T, source string) *apidiff.Module {
 			t.Fatal(err)
 		}
 	}
-	return load(t, root)
+	return load(t, root, removeDeprecated, "./...")
 }
