@@ -4,16 +4,15 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -101,29 +100,8 @@ func TestHintsForBackupArguments(t *testing.T) {
 	}
 }
 
-func TestExportOfFirstRelease(t *testing.T) {
-	data := t.TempDir()
-	extract(t, data)
-	for _, pattern := range []string{released + "/*.backup", data + "/*"} {
-		sources, _ := filepath.Glob(pattern) // the pattern is valid
-		stdout, _ := command(t, exitOK, append([]string{"export"}, sources...)...)
-		got := map[string]any{}
-		for line := range strings.Lines(stdout) {
-			var e struct {
-				Key   string
-				Value any
-			}
-			if err := json.Unmarshal([]byte(line), &e); err != nil {
-				t.Fatal(err)
-			}
-			got[e.Key] = e.Value
-		}
-		if want := readReleased(t).Values; !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: got %v, want %v", pattern, got, want)
-		}
-	}
-
-	dirs, _ := filepath.Glob(data + "/*")
+func TestExportOfCorruptDirectory(t *testing.T) {
+	dirs := readFixture(t, release.V010).files("directories")
 	if err := os.RemoveAll(filepath.Join(dirs[0], "store")); err != nil {
 		t.Fatal(err)
 	}

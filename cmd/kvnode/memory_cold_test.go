@@ -15,7 +15,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/load"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
@@ -113,9 +112,6 @@ func TestClusterLargerThanMemory(t *testing.T) {
 // TestColdValuesReturnToTheRelease gives an upgraded node more data than it has memory, and rolls it back. Its sibling
 // keeps the minimum release from rising, and is down, so all values must come from the node's own directory.
 func TestColdValuesReturnToTheRelease(t *testing.T) {
-	if releasedNumber() < release.V060 {
-		t.Skip("needs a release from 0.6.0 on; make test-releases builds one")
-	}
 	const keys, size, limit = 1500, 64 << 10, 64 << 20
 	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 2))
 	c.launch = releasedProgram(t)

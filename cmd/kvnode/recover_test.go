@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -356,18 +357,18 @@ func TestDeletedKeysDoNotKeepDataAside(t *testing.T) {
 
 // TestRecoverReleasedDirectories reads the directories of 0.1.0, also with damage and with wrong arguments.
 func TestRecoverReleasedDirectories(t *testing.T) {
-	s, data, out := readReleased(t), t.TempDir(), t.TempDir()
-	extract(t, data)
+	s, out := readFixture(t, release.V010), t.TempDir()
+	data := filepath.Join(s.dir, "directories")
 	dir := func(i int) string { return filepath.Join(data, fmt.Sprint(i)) }
 	wantAll := func(warning string) {
 		t.Helper()
 		path := filepath.Join(t.TempDir(), "backup")
 		_, warnings := command(t, exitOK, "backup", "--data-dir", dir(1), "--data-dir", dir(2), "--data-dir", dir(3), path)
-		if wantText(t, warnings, warning); len(savedIn(t, path)) != len(s.Values) {
-			t.Errorf("the backup has %d keys, want %d", len(savedIn(t, path)), len(s.Values))
+		if wantText(t, warnings, warning); len(savedIn(t, path)) != len(s.Keys) {
+			t.Errorf("the backup has %d keys, want %d", len(savedIn(t, path)), len(s.Keys))
 		}
 	}
-	wantAll("is missing the data of " + s.Addresses[3])
+	wantAll("is missing the data of " + s.addresses()[3])
 	if err := os.Symlink(filepath.Join(dir(1), "store"), filepath.Join(out, "link")); err != nil {
 		t.Fatal(err)
 	}

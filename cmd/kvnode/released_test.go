@@ -3,228 +3,287 @@
 package main
 
 import (
-	"archive/tar"
-	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
+	"maps"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
-	"github.com/sequitur-kv/sequitur/internal/test/nodeproc"
-	"github.com/sequitur-kv/sequitur/internal/test/poll"
-	"github.com/sequitur-kv/sequitur/internal/test/ports"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
-// released holds a cluster of four nodes in two shards, written by 0.1.0: the data directories, a backup of each
-// shard, and store.json, which lists the values and the token of the client that wrote them.
-const released = "testdata/released"
-
-type releasedStore struct {
-	Addresses []string
-	Token     string
-	Values    map[string]any
-}
-
-func readReleased(t *testing.T) (s releasedStore) {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(released, "store.json"))
-	if err == nil {
-		err = json.Unmarshal(text, &s)
-	}
-	if err != nil || len(s.Values) == 0 {
-		t.Fatalf("%d values, %v", len(s.Values), err)
-	}
-	return s
-}
-
-// extract unpacks the data directories.
-func extract(t *testing.T, into string) {
-	t.Helper()
-	file, err := os.Open(filepath.Join(released, "directories.tar.gz"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	unzipped, err := gzip.NewReader(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for archive := tar.NewReader(unzipped); ; {
-		header, err := archive.Next()
-		if errors.Is(err, io.EOF) {
-			return
+// forEachFixture runs a parallel subtest with the fixture of each release from first on.
+func forEachFixture(t *testing.T, first release.Number, test func(*testing.T, *fixture)) {
+	for _, r := range release.Earlier() {
+		if r.Number < first {
+			continue
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		path := filepath.Join(into, filepath.Clean("/"+header.Name))
-		if header.Typeflag == tar.TypeDir {
-			err = os.MkdirAll(path, 0o700)
-		} else {
-			var content []byte
-			if content, err = io.ReadAll(archive); err == nil {
-				err = os.WriteFile(path, content, 0o600)
-			}
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		t.Run(r.Number.String(), func(t *testing.T) {
+			t.Parallel()
+			test(t, readFixture(t, r.Number))
+		})
 	}
 }
 
-// wantReleased checks that every node returns the values in s, and none of the deleted keys.
-func (c *cluster) wantReleased(t *testing.T, s *releasedStore, token string) {
-	t.Helper()
-	body := ""
-	if token != "" {
-		body = fmt.Sprintf(`{"causal-metadata":%q}`, token)
-	}
-	for i := range c.Addresses {
-		for n := range 60 {
-			key := fmt.Sprintf("key-%02d", n)
-			if n%10 == 0 {
-				key = fmt.Sprintf("käy %02d", n)
-			}
-			a := c.request(t, i, "GET", keysPath+url.PathEscape(key), body)
-			want, has := s.Values[key]
-			if has && (a.Status != 200 || !reflect.DeepEqual(a.Members["value"], want)) || !has && a.Status != 404 {
-				t.Errorf("%s at node %d: %v, want %v", key, i+1, a, want)
-			}
-		}
-	}
-}
-
-// TestReleasedDirectories starts a cluster from the data directories of 0.1.0, and uses a token from that release.
+// TestReleasedDirectories starts the cluster of each release, which was killed during a reshard and, from 0.4.0 on,
+// during transactions.
 func TestReleasedDirectories(t *testing.T) {
-	s := readReleased(t)
-	// The directories determine the addresses. Concurrent runs of this test take turns, with a listener as their lock.
-	var lock net.Listener
-	poll.UntilNil(t, "the addresses of the released cluster", func() (err error) {
-		lock, err = net.Listen("tcp", "127.93.61.254:"+ports.Of(s.Addresses[0]))
-		return err
+	tier.Slow(t)
+	t.Parallel()
+	forEachFixture(t, release.V010, func(t *testing.T, f *fixture) {
+		c := f.newCluster(t)
+		for i := range c.Addresses {
+			c.start(t, i, fixtureLocation(i)...)
+		}
+		c.waitReady(t)
+		f.wantKeys(t, c, f.Token)
+		for i := range c.Addresses {
+			c.until(t, i, "/sequitur/status", func(r api.Response) bool {
+				s := statusOf(t, r)
+				return s.Shards == 1 && s.Reshard.Phase == "idle" && s.MinRelease == release.Formats.String()
+			})
+		}
+		f.wantKeys(t, c, f.Token)
+		f.wantRevisions(t, c)
+		f.wantTransfers(t, c)
+		f.wantNoOtherKeys(t, c, f.Transfers)
+		f.wantReplays(t, c)
+		f.wantCommands(t, c)
 	})
-	t.Cleanup(func() { lock.Close() })
-	c := newStoppedCluster(t, t.TempDir(), s.Addresses, "SHARD_COUNT=2")
-	extract(t, c.Data)
-	c.startAll(t)
-	c.wantReleased(t, &s, s.Token)
-	if a := c.request(t, 1, "PUT", keysPath+"key-07", fmt.Sprintf(`{"value":"again","causal-metadata":%q}`, s.Token)); a.Status != 201 {
-		t.Errorf("a deleted key is put again: %v", a)
-	}
-	for _, p := range c.Nodes {
-		terminate(t, p)
-	}
 }
 
-// TestReleasedBackups restores the backups of the release.
+// TestReleasedBackups restores the backup of each release.
 func TestReleasedBackups(t *testing.T) {
-	tier.Long(t)
-	s := readReleased(t)
-	c := newClusterIn(t, t.TempDir(), 3, "SHARD_COUNT=1")
-	c.restoreAll(t, 1, map[int][]string{0: {filepath.Join(released, "shard-1.backup"), filepath.Join(released, "shard-2.backup")}})
-	for i := range c.Addresses { // a read without a token does not wait for replication
-		c.until(t, i, shardsPath+"shard-id-key-count/1", func(a api.Response) bool { return a.Members["shard-id-key-count"] == float64(len(s.Values)) })
-	}
-	c.wantReleased(t, &s, "")
+	tier.Slow(t)
+	t.Parallel()
+	forEachFixture(t, release.V010, func(t *testing.T, f *fixture) {
+		c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 1), fmt.Sprintf("IDEMPOTENCY_WINDOW=%ds", fiftyYears))
+		c.restoreAll(t, 1, map[int][]string{0: f.files("backups")})
+		f.wantKeys(t, c, "")
+		f.wantNoOtherKeys(t, c, nil)
+		if f.release >= release.V060 { // earlier backups have no idempotency records
+			f.wantReplays(t, c)
+		}
+		f.wantCommands(t, c)
+	})
 }
 
-// releasedProgram returns a launcher that starts the released binary instead of the current one.
-func releasedProgram(t *testing.T) nodeproc.Launcher {
+// TestReleasedExports reads the backup and the directories of each release without a node, as a recovery does.
+func TestReleasedExports(t *testing.T) {
+	t.Parallel()
+	forEachFixture(t, release.V010, func(t *testing.T, f *fixture) {
+		want := map[string]any{}
+		for key, k := range f.Keys {
+			want[key] = k.Value
+		}
+		if got := exportedValues(t, f.files("backups")...); !reflect.DeepEqual(got, want) {
+			t.Errorf("the backups have %v, want %v", got, want)
+		}
+		got := exportedValues(t, f.files("directories")...)
+		for _, client := range f.Transfers {
+			client.wantBalances(t, got[client.From], got[client.To])
+			delete(got, client.From)
+			delete(got, client.To)
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("the directories have %v, want %v", got, want)
+		}
+	})
+}
+
+func exportedValues(t *testing.T, sources ...string) map[string]any {
 	t.Helper()
-	program := os.Getenv("RELEASED")
-	if program == "" {
-		t.Skip("RELEASED names no program; make test-releases does")
+	stdout, _ := command(t, exitOK, append([]string{"export"}, sources...)...)
+	values := map[string]any{}
+	for line := range strings.Lines(stdout) {
+		var e struct {
+			Key   string
+			Value any
+		}
+		if err := json.Unmarshal([]byte(line), &e); err != nil {
+			t.Fatal(err)
+		}
+		values[e.Key] = e.Value
 	}
-	return func(command *exec.Cmd) error {
-		command.Path, command.Args[0] = program, program
-		return command.Start()
-	}
+	return values
 }
 
-func releasedNumber() release.Number { return release.Parse(os.Getenv("RELEASED_NUMBER")) }
-
-// TestFilesOfTheRelease opens the data directory, the backup and the recording that a release has written. They hold
-// every kind of record of format 5.
-func TestFilesOfTheRelease(t *testing.T) {
-	old := releasedProgram(t)
-	if releasedNumber() < release.V040 {
-		t.Skip("this release has no records of format 5")
-	}
-	recordings, backup := t.TempDir(), filepath.Join(t.TempDir(), "old.backup")
-	c := newStoppedCluster(t, t.TempDir(), loopbackAddresses(t, 1))
-	c.launch = old
-	c.start(t, 0, "RECORD="+recordings)
-	c.waitReady(t, 0)
-	const transfer = `{"changes":[{"key":"from","add":-3},{"key":"to","add":3}]}`
-	c.write(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer")
-	c.write(t, 0, "PUT", keysPath+"plain", `{"value":"text","ttl":1000}`)
-	c.write(t, 0, "POST", keysPath+"set", `{"insert":["a","b"]}`)
-	lease := c.write(t, 0, "POST", keysPath+"lease", `{"lease":"ada","ttl":1000}`)
-	want := map[string]any{"from": -3.0, "to": 3.0, "plain": "text", "set": []any{"a", "b"}, "lease": lease.Members["value"]}
-	check := func(token string) {
-		t.Helper()
-		for key, value := range want {
-			if a := c.request(t, 0, "GET", keysPath+key, "", api.TokenHeader, token); a.Status != 200 || !reflect.DeepEqual(a.Members["value"], value) {
-				t.Errorf("GET %s: %v, want %v", key, a, value)
+// TestReleasedRecordings lists the inputs of two recordings of each release: that of a new node, and that of its restart.
+// Only the release itself produces the same outputs.
+func TestReleasedRecordings(t *testing.T) {
+	t.Parallel()
+	forEachFixture(t, release.V020, func(t *testing.T, f *fixture) {
+		paths := f.files("recordings")
+		if len(paths) != 2 {
+			t.Fatalf("found the recordings %q, want two", paths)
+		}
+		for i, want := range []string{"key-0", "overwritten"} {
+			if keys := recordedKeys(t, paths[i]); !slices.Contains(keys, want) {
+				t.Errorf("recording %d has requests for %q, want one for %s", i+1, keys, want)
 			}
 		}
-	}
-	check(lease.Token())
-	if output, err := exec.Command(os.Getenv("RELEASED"), "backup", c.Addresses[0], backup).CombinedOutput(); err != nil {
-		t.Fatalf("backup: %v\n%s", err, output)
-	}
-	terminate(t, c.Nodes[0])
-	offline := filepath.Join(t.TempDir(), "offline.backup")
-	command(t, exitOK, "backup", "--data-dir", c.DataDir(0), offline)
-
-	if inputs := countRecordedInputs(t, recordings); inputs < len(want) {
-		t.Errorf("the recording has %d inputs", inputs)
-	}
-	c.launch = nil
-	c.start(t, 0)
-	c.until(t, 0, "/sequitur/status", func(a api.Response) bool { return statusOf(t, a).MinRelease == release.Formats.String() })
-	if a := c.request(t, 0, "POST", "/key-value-store-keys", transfer, "Idempotency-Key", "transfer"); a.Header.Get("Idempotent-Replayed") != "true" {
-		t.Errorf("the retried transaction was not recognized: %v", a)
-	}
-	check(lease.Token())
-	for _, file := range []string{backup, offline} {
-		c.restoreAll(t, 1, map[int][]string{0: {file}})
-		check("")
-	}
+	})
 }
 
-// countRecordedInputs decodes all inputs of the only recording in dir. It does not compare the outputs, because the
-// current version bootstraps a cluster differently from the release that made the recording.
-func countRecordedInputs(t *testing.T, dir string) (inputs int) {
+// recordedKeys decodes all inputs of a recording, and returns the keys of the clients' requests.
+func recordedKeys(t *testing.T, path string) (keys []string) {
 	t.Helper()
-	paths, _ := filepath.Glob(filepath.Join(dir, "*"+recording.Extension)) // the pattern is valid
-	if len(paths) != 1 {
-		t.Fatalf("recordings: %v", paths)
-	}
-	file, err := os.Open(paths[0])
+	file, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
 	p, err := recording.NewReplayer(file)
-	for err == nil || errors.Is(err, recording.ErrDiverged) {
-		if err = p.Next(); err == nil {
-			inputs++
+	if err != nil {
+		t.Fatal(err)
+	}
+	for {
+		switch err := p.Next(); {
+		case errors.Is(err, io.EOF):
+			return keys
+		case errors.Is(err, recording.ErrDiverged): // the machine has not received the inputs
+		case err != nil:
+			t.Fatal(err)
+		case p.Input.Request.Key != "":
+			keys = append(keys, p.Input.Request.Key)
 		}
 	}
-	if !errors.Is(err, io.EOF) {
-		t.Errorf("after %d inputs: %v", inputs, err)
+}
+
+// wantKeys checks every key at every node, with its expiry time.
+func (f *fixture) wantKeys(t *testing.T, c *cluster, token string) {
+	t.Helper()
+	for i := range c.Addresses {
+		for _, key := range slices.AppendSeq(slices.Clone(f.Absent), maps.Keys(f.Keys)) {
+			r := c.retry(t, i, "GET", keysPath+url.PathEscape(key), "", api.TokenHeader, token)
+			switch want, exists := f.Keys[key]; {
+			case !exists && r.Status != 404:
+				t.Errorf("%s at node %d: %v, want 404", key, i+1, r)
+			case exists && (r.Status != 200 || !reflect.DeepEqual(r.Members["value"], want.Value) || r.Members["expires"] != want.Expires):
+				t.Errorf("%s at node %d: %v, want %+v", key, i+1, r, want)
+			}
+		}
 	}
-	return inputs
+}
+
+// wantRevisions checks that every key has a revision, which is the one that the release returned, if any.
+func (f *fixture) wantRevisions(t *testing.T, c *cluster) {
+	t.Helper()
+	for key, want := range f.Keys {
+		got := c.retry(t, 0, "GET", keysPath+url.PathEscape(key), "", api.TokenHeader, f.Token).Revision()
+		if got == "" || want.Revision != "" && got != want.Revision {
+			t.Errorf("%s has the revision %q, and had %q", key, got, want.Revision)
+		}
+	}
+}
+
+// wantNoOtherKeys checks that a listing has exactly the keys of the fixture and of the clients.
+func (f *fixture) wantNoOtherKeys(t *testing.T, c *cluster, clients []transferClient) {
+	t.Helper()
+	want := slices.Collect(maps.Keys(f.Keys))
+	for _, client := range clients {
+		want = append(want, client.From, client.To)
+	}
+	slices.Sort(want)
+	if got := c.retry(t, 0, "GET", api.ListingPath+"?quorum=true", "").Members["keys"]; fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("the listing has %v, want %v", got, want)
+	}
+}
+
+// wantTransfers checks that each open transfer was resolved as a whole, and that its retry takes effect only if it was
+// aborted.
+func (f *fixture) wantTransfers(t *testing.T, c *cluster) {
+	t.Helper()
+	if len(f.Transfers) == 0 {
+		return
+	}
+	balances := func(client transferClient) (from, to any) {
+		read := func(key string) any { // a quorum read waits for the key's lock
+			return c.retry(t, 0, "GET", keysPath+key+"?quorum=true", "", api.TokenHeader, client.Token).Members["value"]
+		}
+		return read(client.From), read(client.To)
+	}
+	committed := 0
+	for _, client := range f.Transfers {
+		from, to := balances(client)
+		client.wantBalances(t, from, to)
+		total := float64(client.Acknowledged + 1)
+		if to == total {
+			committed++
+		}
+		if replayed := client.transfer(client.Acknowledged).send(t, c); replayed != (to == total) {
+			t.Errorf("%s had %v, and the retry of transfer %v was replayed: %t", client.To, to, total, replayed)
+		}
+		if from, to = balances(client); from != -total || to != total {
+			t.Errorf("after %v transfers, %s has %v and %s has %v", total, client.From, from, client.To, to)
+		}
+	}
+	recoveries := 0.0
+	for i := range c.Addresses {
+		recoveries += c.metrics(t, i)[fmt.Sprintf("sequitur_situations_total{name=%q}", core.ProbeJointRecovered)]
+	}
+	if recoveries == 0 || committed == 0 || committed == len(f.Transfers) {
+		t.Errorf("%d of %d open transfers have committed, in %v recoveries; want both outcomes", committed, len(f.Transfers), recoveries)
+	}
+}
+
+// wantBalances checks that the counters show all acknowledged transfers, and the open one either fully or not at all.
+func (c *transferClient) wantBalances(t *testing.T, from, to any) {
+	t.Helper()
+	n := float64(c.Acknowledged)
+	aborted := from == -n && to == n
+	committed := from == -n-1 && to == n+1
+	if !aborted && !committed {
+		t.Errorf("after %v acknowledged transfers, %s has %v and %s has %v", n, c.From, from, c.To, to)
+	}
+}
+
+// send sends the write, which must succeed, and reports whether it was recognized as a retry.
+func (w idempotentWrite) send(t *testing.T, c *cluster) bool {
+	t.Helper()
+	return c.write(t, 0, "POST", w.Path, w.Body, "Idempotency-Key", w.ID).Header.Get("Idempotent-Replayed") == "true"
+}
+
+// wantReplays checks that the idempotency records of the release still apply.
+func (f *fixture) wantReplays(t *testing.T, c *cluster) {
+	t.Helper()
+	for _, w := range f.Writes {
+		if !w.send(t, c) {
+			t.Errorf("%+v was applied again", w)
+		}
+	}
+}
+
+// wantCommands sends commands whose results depend on the keys of the release.
+func (f *fixture) wantCommands(t *testing.T, c *cluster) {
+	t.Helper()
+	want := func(key, change string, status int, result string) {
+		t.Helper()
+		body := fmt.Sprintf(`{"changes":[{"key":%q,%s}]}`, key, change)
+		r := c.retry(t, 0, "POST", transactionsPath, body, "Idempotency-Key", "new "+change)
+		if r.Status != status || !strings.Contains(r.Text, result) {
+			t.Errorf("%s: %v, want %d with %s", body, r, status, result)
+		}
+	}
+	want("deleted-1", `"value":1,"if-none-match":"*"`, 200, `"committed":true`)
+	want("overwritten", `"value":2,"if-value":"first"`, 412, `"not-met"`)
+	want("overwritten", `"value":3,"if-value":"second"`, 200, `"committed":true`)
+	if f.release >= release.V040 {
+		want("counter", `"add":1`, 200, `"value":43`)
+		want("lease", `"lease":"bo","ttl":60`, 412, `"not-met"`)
+		want("set", `"insert":["d"],"remove":["a"]`, 200, `"committed":true`)
+		if r := c.retry(t, 0, "GET", keysPath+"set?quorum=true", ""); fmt.Sprint(r.Members["value"]) != "[c d]" {
+			t.Errorf("the set is %v, want c and d", r)
+		}
+	}
 }

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
@@ -74,9 +73,6 @@ func TestUnreadableKeys(t *testing.T) {
 
 // TestLostValueBesideTheRelease checks that an earlier release passes on the error, and supplies the value.
 func TestLostValueBesideTheRelease(t *testing.T) {
-	if releasedNumber() < release.V060 {
-		t.Skip("needs a release from 0.6.0 on; make test-releases builds one")
-	}
 	m := newOldCluster(t, 4)
 	key := "k"
 	for shard.InitialLayout(2).Owner(shard.SlotOf(key)) != 1 {

@@ -40,7 +40,7 @@ func useDefaultClient(ctx context.Context, store *client.Store, n int64) error {
 	if err != nil {
 		return err
 	}
-	var value int64 // the read is linearizable once the upgrade is complete, and causal before
+	var value int64
 	if _, err := store.Get(ctx, key, &value); err != nil || value != n {
 		return fmt.Errorf("%s is %d, want %d: %w", key, value, n, err)
 	}

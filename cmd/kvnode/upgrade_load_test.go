@@ -105,8 +105,7 @@ func (l *upgradeLoad) add(n int) api.Response {
 	return l.retry("POST", keysPath+"sum", `{"add":1}`, "Idempotency-Key", fmt.Sprint("add-", n))
 }
 
-// transfer moves 1 from the first account to the second. The order of the keys alternates, because release 0.4.0 keeps
-// the decision in the shard of the first key.
+// transfer moves 1 from the first account to the second. The order of the changes alternates.
 func (l *upgradeLoad) transfer(p *accountPair, n int) api.Response {
 	changes := [2]string{fmt.Sprintf(`{"key":%q,"add":-1}`, p.keys[0]), fmt.Sprintf(`{"key":%q,"add":1}`, p.keys[1])}
 	return l.retry("POST", transactionsPath, fmt.Sprintf(`{"changes":[%s,%s]}`, changes[n%2], changes[1-n%2]), "Idempotency-Key", fmt.Sprint("transfer-", n))
