@@ -118,9 +118,8 @@ spec:
             - name: PHYSICAL_HOST
               valueFrom:
                 fieldRef: {fieldPath: spec.nodeName}
-            # Enables TLS and authentication if the secret described at the top exists. DOORS is the older
-            # name of CERTS_DIR. Every image understands it, so a rollback cannot turn security off.
-            - name: DOORS
+            # Enables TLS and authentication if the secret described at the top exists.
+            - name: CERTS_DIR
               valueFrom:
                 secretKeyRef: {name: sequitur-doors, key: directory, optional: true}
             # Once a pod has run with that secret, it does not start without it.

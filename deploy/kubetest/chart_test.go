@@ -53,7 +53,7 @@ func TestChartMatchesManifest(t *testing.T) {
 		cmp.AllowUnexported(manifest{}),
 		cmpopts.IgnoreFields(meta.ObjectMeta{}, "Namespace", "Annotations"),
 		cmpopts.IgnoreFields(core.Container{}, "ImagePullPolicy"),
-		cmpopts.IgnoreSliceElements(func(v core.EnvVar) bool { return v.Name == "DOORS" }),
+		cmpopts.IgnoreSliceElements(func(v core.EnvVar) bool { return v.Name == "CERTS_DIR" }),
 		cmpopts.IgnoreMapEntries(func(key, _ string) bool { return key == "app.kubernetes.io/instance" }),
 		cmpopts.AcyclicTransformer("names", strings.NewReplacer("."+namespace+".svc", "", "sequitur-node", "sequitur").Replace))
 }

@@ -96,7 +96,7 @@ func TestSecurity(t *testing.T) {
 	container := pod.Containers[0]
 	var name string
 	for _, v := range container.Env {
-		if v.Name == "DOORS" {
+		if v.Name == "CERTS_DIR" {
 			from := v.ValueFrom.SecretKeyRef
 			if name = from.Name; from.Optional == nil || !*from.Optional {
 				t.Error("no pod starts without the secret")
@@ -111,7 +111,7 @@ func TestSecurity(t *testing.T) {
 		t.Fatalf("the secret is not at /doors: %+v %+v", mount, pod.Volumes)
 	}
 	if secret := pod.Volumes[0].Secret; secret == nil || secret.SecretName != name || secret.Optional == nil || !*secret.Optional || *secret.DefaultMode != 0o440 {
-		t.Errorf("the volume has %+v, DOORS is of %q", secret, name)
+		t.Errorf("the volume has %+v, CERTS_DIR is of %q", secret, name)
 	}
 }
 

@@ -40,7 +40,7 @@ type pod struct {
 // The names of the two images.
 const (
 	currentImage  = "kv-img"
-	releasedImage = "kv-img:0.6.0"
+	releasedImage = "kv-img:released"
 )
 
 func newPod(t *testing.T, m *manifest, template core.PodTemplateSpec, name, host string, l link) *pod {

@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -71,8 +70,8 @@ func TestScalingDownWithoutRemoval(t *testing.T) {
 	})
 }
 
-// TestManifestOverRelease applies the manifest over pods of 0.6.0. One pod first gets it with the old image, then with the
-// new one, and is rolled back. Then all pods are upgraded.
+// TestManifestOverRelease applies the manifest over pods of the last release. One pod first gets it with the old image,
+// then with the new one, and is rolled back. Then all pods are upgraded.
 func TestManifestOverRelease(t *testing.T) {
 	isolate(t, func(n *network) {
 		withOldImage := func(path string) *manifest {
@@ -90,19 +89,8 @@ func TestManifestOverRelease(t *testing.T) {
 		checkEqual(t, "pods rolled back", s.apply(released, 0), 1)
 		s.waitHealthy()
 		checkEqual(t, "pods upgraded", s.apply(readManifest(t, manifestFile), 0), 6)
-
-		read := s.statusReader()
-		poll.Until(t, "all hosts are recorded", func() bool {
-			status, err := read(s.pods[0])
-			return err == nil && !slices.ContainsFunc(status.Members, func(m memberStatus) bool { return m.Host == "" })
-		})
-		// 0.6.0 has formed the shards without regard to hosts.
-		s.waitStatus(func(output string, err error) bool { return err == nil && strings.Contains(output, `host "c"`) })
-		s.kvnode("shard reshard 2")
+		s.waitShards(2)
 		s.waitStatus(isSpread)
-		s.kvnode("member remove --merge sequitur-5") // merging needs a declared number of replicas
-		s.scale(5)
-		s.waitShards(1)
 		w.waitRound()
 	})
 }

@@ -108,7 +108,6 @@ type memberStatus struct {
 	Address string
 	State   string
 	Shard   string `json:"shard-id"`
-	Host    string `json:"physical-host"`
 }
 
 // statusReader returns a function that requests a pod's status as through a port-forward, which bypasses DNS.
