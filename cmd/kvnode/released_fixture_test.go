@@ -31,7 +31,7 @@ type fixture struct {
 	dir     string // the extracted archive
 }
 
-// A fixtureKey is what the release returned for a key.
+// A fixtureKey is the response of the release for a key.
 type fixtureKey struct {
 	Value    any    `json:"value"`
 	Expires  any    `json:"expires,omitempty"`

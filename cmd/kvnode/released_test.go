@@ -118,7 +118,7 @@ func exportedValues(t *testing.T, sources ...string) map[string]any {
 	return values
 }
 
-// TestReleasedRecordings lists the inputs of two recordings of each release: that of a new node, and that of its restart.
+// TestReleasedRecordings lists the inputs of two recordings of each release: a first start and a restart.
 // Only the release itself produces the same outputs.
 func TestReleasedRecordings(t *testing.T) {
 	t.Parallel()

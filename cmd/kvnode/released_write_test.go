@@ -149,7 +149,7 @@ func keyOfShard(prefix string, id shard.ID) string {
 	}
 }
 
-// readKeys notes what the release returns for each key. The token makes every node wait until it has all writes.
+// readKeys saves the release's response for each key. The token makes every node wait until it has all writes.
 func (w *fixtureWriter) readKeys() {
 	slices.Sort(w.written)
 	for _, key := range slices.Compact(w.written) {

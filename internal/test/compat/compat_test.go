@@ -1,4 +1,4 @@
-// Package compat checks that what users have written keeps working: Go programs against the documented packages,
+// Package compat checks that the code and files of users keep working: Go programs with the documented packages,
 // scripts with the documented commands, and capsules. It is a separate module, so that importers of the store do not
 // depend on its tools.
 package compat
