@@ -79,12 +79,13 @@ func printProgress(line string) { fmt.Fprint(os.Stderr, line) }
 
 // run scores the named bugs, or all bugs if names is empty, and reports whether the thresholds are met.
 func run(ctx context.Context, out io.Writer, bugDir string, names []string, m modeFlags) (bool, error) {
-	bugs, _, err := planted.List(bugDir)
+	all, _, err := planted.List(bugDir)
 	if err != nil {
 		return false, err
 	}
+	bugs := all
 	if len(names) > 0 {
-		bugs = slices.DeleteFunc(bugs, func(b planted.Bug) bool { return !slices.Contains(names, b.Name) })
+		bugs = slices.DeleteFunc(slices.Clone(all), func(b planted.Bug) bool { return !slices.Contains(names, b.Name) })
 	}
 	if len(bugs) == 0 {
 		return false, fmt.Errorf("%s has no bug named %s", bugDir, strings.Join(names, " or "))
@@ -94,7 +95,7 @@ func run(ctx context.Context, out io.Writer, bugDir string, names []string, m mo
 		return false, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	builder, err := planted.NewBuilder(".", bugs, dir)
+	builder, err := planted.NewBuilder(".", all, dir) // every selection shares one build with "make planted"
 	if err != nil {
 		return false, err
 	}
