@@ -82,7 +82,7 @@ test-peers: ## run the benchmarks briefly with etcd and NATS, which it compiles
 test-with: ## run tests that need more than Go: WHAT=race, 386, wasm, digests, pages, clients, openapi, browser, docker, servers, kubernetes, alerts or histories
 	./scripts/test-with $(WHAT)
 
-test-releases: ## check compatibility with each release: WHAT=names (Go API, flags, commands), upgrade (clusters of real processes) or clients (needs Python and Node); default: the first two
+test-releases: ## check compatibility with the last release: WHAT=names (Go API, flags, commands), upgrade (clusters of real processes) or clients (needs Python and Node); default: the first two
 	$(if $(filter-out names upgrade clients,$(WHAT)),$(error WHAT is names, upgrade or clients))
 	$(if $(filter names,$(or $(WHAT),names)),cd internal/test/compat && go test -count=1 -vet=off -timeout 30m)
 	$(if $(filter upgrade,$(or $(WHAT),upgrade)),./scripts/test-upgrade)

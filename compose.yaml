@@ -20,7 +20,7 @@ x-store: &store
   SHARD_COUNT: "2"
   HOST_ALLOWLIST: ${HOST_ALLOWLIST:-}
   CERTS_DIR: ${CERTS_DIR:-}
-  DOORS: ${DOORS:-} # the older name of CERTS_DIR
+  DOORS: ${DOORS:-} # removed; passed on so that a node rejects it, instead of starting without TLS
   SECURITY_DOWNGRADE: ${SECURITY_DOWNGRADE:-refuse}
 
 services:

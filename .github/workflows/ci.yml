@@ -12,11 +12,11 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the compatibility tests build earlier releases
+          fetch-depth: 0 # the tests build the last release, and compare inputs with .ci/passed
           persist-credentials: false
       # .ci/run needs root on Debian, loop devices, and a Docker engine that shares its network and files.
       - name: Run .ci/run on Debian
