@@ -141,8 +141,8 @@ func removeDeprecated(file *ast.File) {
 	}
 }
 
-// load returns the importable packages of a tree that match the patterns. If edit is not nil, it first applies to their
-// files. load type-checks declarations only, and compiles nothing.
+// load returns the importable packages of a tree that match the patterns. If edit is not nil, it first applies to the
+// files of the module. load type-checks declarations only, and compiles nothing.
 func load(t *testing.T, dir string, edit func(*ast.File), patterns ...string) *apidiff.Module {
 	t.Helper()
 	t.Setenv("CGO_ENABLED", "0")
@@ -166,7 +166,7 @@ func load(t *testing.T, dir string, edit func(*ast.File), patterns ...string) *a
 		for i, name := range p.GoFiles {
 			files[i], err = parser.ParseFile(positions, filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution|parser.ParseComments)
 			must(t, err)
-			if edit != nil && !p.DepOnly {
+			if edit != nil && strings.HasPrefix(p.ImportPath, module) {
 				edit(files[i])
 			}
 		}
