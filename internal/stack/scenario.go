@@ -51,13 +51,13 @@ func Scenarios(p *Programs) []Scenario {
 		{"stack-secure", 3, 1, secure, p},
 		{"stack-replace", 3, 1, replace, p},
 		{"stack-upgrade", 3, 1, upgrade, p},
+		{jobsName, 3, 1, "", p},
 		{outagesName, 3, 1, "", p},
 		{patternsName, 3, 1, rejoin, p},
 		{"stack-reuse", 3, 1, reuse, p},
 		{"stack-rollout", 3, 1, rollout, p},
 		{balancerName, 3, 1, "", p},
 		{cancelName, 3, 1, "", p},
-		{jobsName, 3, 1, "", p},
 	}
 }
 
