@@ -31,7 +31,9 @@ var documented = []string{
 
 // accepted lists the incompatible changes since the last release, with their reasons. Each needs an upgrade step in the
 // changelog.
-var accepted = map[string]string{}
+var accepted = map[string]string{
+	"./netsim/lab/command.Program.TableAliases: removed": "it served only former names of tables",
+}
 
 // TestNames checks that every exported name of the documented packages in the last release still exists with a
 // compatible type, unless that release has deprecated it.
