@@ -19,7 +19,8 @@ const (
 	nodesPath = "/sequitur/nodes"
 )
 
-// errUnsupportedNode keeps writes away from a node that would ignore some of their options.
+// errUnsupportedNode keeps writes away from a node that would ignore some of their options. A node of 0.6.0 has the
+// field, but rejects the transactions in which the client sends those options.
 var errUnsupportedNode = errors.New("its status has no min-release; upgrade it to release 0.7.0 or later")
 
 // clusterStatus is a node's description of its cluster.

@@ -88,7 +88,7 @@ func TestCertsDirOfAnotherProgram(t *testing.T) {
 		"SOCKET_ADDRESS": node.Listener.Addr().String(),
 	}
 	for _, args := range []string{"healthcheck", "--in-memory"} {
-		if code, _, stderr := runWithEnv(t, variables, args); code != exitUsage || !strings.Contains(stderr, "pass --certs-dir= to ignore it") {
+		if code, _, stderr := runWithEnv(t, variables, args); code != exitUsage || !strings.Contains(stderr, "pass --certs-dir=DIR, or --certs-dir= to use no TLS") {
 			t.Errorf("%s: exit code %d: %s", args, code, stderr)
 		}
 	}

@@ -25,7 +25,7 @@ func foreignCertsDirHint(name string) string {
 	if name != envVarName(certsDir) {
 		return ""
 	}
-	return " (if " + name + " is meant for another program, pass --" + certsDir + "= to ignore it)"
+	return " (if " + name + " is meant for another program, pass --" + certsDir + "=DIR, or --" + certsDir + "= to use no TLS)"
 }
 
 // securityFilePath returns the path given by flag. If the flag is not set, it returns the path of the named file in the
