@@ -170,6 +170,7 @@ func TestOutputIsNotBypassed(t *testing.T) {
 	allowed := map[string]bool{
 		"cmd/try/main.go main os.Stdout": true, "cmd/try/main.go main os.Stderr": true, // Run wraps them
 		"internal/try/pasted/split.go main fmt.Print": true, "internal/try/pasted/split.go main os.Stderr": true, // a separate command of the action
+		"internal/try/gotest/native_overlay.go NativeOverlay os.WriteFile": true, // private copies of the user's source, for the compiler
 	}
 	t.Chdir("../..")
 	check := func(name string, entry fs.DirEntry, err error) error {

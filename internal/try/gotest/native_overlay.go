@@ -75,16 +75,17 @@ func (s *Suite) NativeOverlay(test, pattern string, f *Finding, dir string) (str
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
+	write := func(name string, text []byte) error { return os.WriteFile(name, text, 0o600) }
 	replace := map[string]string{}
 	for file, list := range edits {
 		replace[file.path] = filepath.Join(dir, fmt.Sprint(len(replace), "-", filepath.Base(file.path)))
-		if err := os.WriteFile(replace[file.path], file.edited(list), 0o600); err != nil {
+		if err := write(replace[file.path], file.edited(list)); err != nil {
 			return "", err
 		}
 	}
 	overlay := filepath.Join(dir, "overlay.json")
 	text, err := json.Marshal(map[string]any{"Replace": replace})
-	return overlay, errors.Join(err, os.WriteFile(overlay, text, 0o600))
+	return overlay, errors.Join(err, write(overlay, text))
 }
 
 // nativeMargin returns a function that lengthens a delay, because real timers are imprecise. It uses the largest margin
