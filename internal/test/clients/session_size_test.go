@@ -189,8 +189,11 @@ func testMergingInPartition(t *testing.T, d *driver) {
 	p.routeTo(node)
 	root := d.openPinned("root", 20, p.url)
 	for _, key := range local {
-		root.session("a", saved).do("get", key).succeeds()
-		p.wantCovers("the read", p.lastSent(), saved)
+		// After the node's response, the client looks for a node with a quorum. That search may end at any batch of tokens.
+		sent := p.sentDuring(func() { root.session("a", saved).do("get", key).succeeds() })
+		if !slices.ContainsFunc(sent, func(tokens string) bool { return p.covers(tokens, saved) }) {
+			t.Fatalf("none of the %d requests for %s covers the session", len(sent), key)
+		}
 	}
 	root.session("a", saved).do("put", local[0], 1, object{"id": false}).succeeds()
 	p.wantCovers("the write", p.lastSent(), saved)

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -32,7 +33,7 @@ type strictProxy struct {
 	mu    sync.Mutex
 	nodes []*storetest.Node
 	turn  int
-	sent  string // the tokens of the latest request on keys
+	sent  []string // the tokens of each request on keys
 
 	reject atomic.Pointer[func(*http.Request) int]           // returns a status, or 0 to let the request pass
 	onPut  atomic.Pointer[func(r *http.Request, tok string)] // is called with the token of each successful PUT, before the response
@@ -98,7 +99,7 @@ func (p *strictProxy) forward(r *http.Request) *http.Request {
 	defer p.mu.Unlock()
 	mergesTokens := strings.HasSuffix(r.URL.Path, ".sequitur-merge") // such requests follow a call, and may stop at any batch
 	if strings.HasPrefix(r.URL.Path, "/key-value-store") && !mergesTokens {
-		p.sent = cmp.Or(fields.Tokens, strings.Join(r.Header[tokenHeader], ","))
+		p.sent = append(p.sent, cmp.Or(fields.Tokens, strings.Join(r.Header[tokenHeader], ",")))
 	}
 	p.turn++
 	out := r.Clone(r.Context())
@@ -160,7 +161,18 @@ func (p *strictProxy) routeTo(node *storetest.Node) {
 func (p *strictProxy) lastSent() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.sent
+	return p.sent[len(p.sent)-1]
+}
+
+// sentDuring calls f, and returns the tokens of each request on keys that has arrived meanwhile.
+func (p *strictProxy) sentDuring(f func()) []string {
+	p.mu.Lock()
+	before := len(p.sent)
+	p.mu.Unlock()
+	f()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.sent[before:])
 }
 
 // union decodes a list of tokens, and merges them as a node does.
@@ -176,10 +188,17 @@ func (p *strictProxy) union(tokens string) (all causal.Context) {
 	return all
 }
 
-// wantCovers fails the test unless the list of tokens got covers the list want.
+// covers reports whether the list of tokens got covers the list want.
+func (p *strictProxy) covers(got, want string) bool {
+	p.t.Helper()
+	g, w := p.union(got), p.union(want)
+	return g.Epoch >= w.Epoch && g.Clock >= w.Clock && g.Vector.CoversAll(w.Vector)
+}
+
+// wantCovers fails the test unless got covers want.
 func (p *strictProxy) wantCovers(what, got, want string) {
 	p.t.Helper()
-	if g, w := p.union(got), p.union(want); g.Epoch < w.Epoch || g.Clock < w.Clock || !g.Vector.CoversAll(w.Vector) {
-		p.t.Fatalf("%s covers %+v, want at least %+v", what, g, w)
+	if !p.covers(got, want) {
+		p.t.Fatalf("%s covers %+v, want at least %+v", what, p.union(got), p.union(want))
 	}
 }
