@@ -163,6 +163,9 @@ type nodeReplay struct {
 	End      string    `json:"end"`               // why the recording, or the replay, ends
 	Differs  string    `json:"differs,omitempty"` // how the replay differs from the recording
 
+	// Obsolete counts, by name, the messages that the replay skipped because this release has no equivalent.
+	Obsolete map[string]uint64 `json:"obsolete-messages,omitempty"`
+
 	Longest []*requestTrace `json:"waited-longest"`
 	Told    []*requestTrace `json:"told"` // selected by --request or --key
 	State   *nodeSnapshot   `json:"state,omitempty"`
@@ -209,6 +212,7 @@ func (r *nodeReplay) openRecording(until, request string) error {
 	}
 	h := &r.player.Header
 	r.Address, r.Program, r.Began, r.Records = h.Machine.Address, h.Program, h.Time.UTC(), h.Records
+	r.Obsolete = make(map[string]uint64)
 	r.pending = make(map[core.RequestID]*requestTrace)
 	r.until, err = r.parseUntil(until)
 	return err

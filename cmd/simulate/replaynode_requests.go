@@ -47,6 +47,10 @@ func (a *requestTrace) addEvent(now time.Duration, format string, args ...any) {
 // message.
 func (r *nodeReplay) updateRequestTraces() {
 	in, out := &r.player.Input, &r.player.Output
+	if name := r.player.Obsolete; name != "" {
+		r.Messages++
+		r.Obsolete[name]++
+	}
 	switch in.Kind {
 	case core.InputRequest:
 		r.Requests++

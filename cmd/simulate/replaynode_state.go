@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -80,6 +81,9 @@ func (r *nodeReplay) formatResult() string {
 	}
 	fmt.Fprintf(b, "\n%s, %s and %s (%s had to wait) were recorded in %.1f s and replayed in %.1f s\n", words.Counted(r.Inputs, "input"),
 		words.Counted(r.Messages, "message"), words.Counted(r.Requests, "request"), words.Grouped(r.Waited), r.Recorded, r.Replayed)
+	for _, name := range slices.Sorted(maps.Keys(r.Obsolete)) {
+		fmt.Fprintf(b, "skipped %s of the obsolete type %q\n", words.Counted(r.Obsolete[name], "message"), name)
+	}
 	switch {
 	case r.Differs != "":
 		fmt.Fprintf(b, "REPLAY DIFFERS: %s\n", r.Differs)

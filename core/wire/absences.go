@@ -6,7 +6,7 @@ import (
 )
 
 // Absences is the poll with which the leader of the configuration log asks which members should be evicted (SPEC §12),
-// or the response to it. It needs release 0.6.0.
+// or the response to it.
 type Absences struct {
 	Poll    Serial               // chosen by the leader, and echoed in the response
 	Asked   bool                 // the message is the request

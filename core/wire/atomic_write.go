@@ -119,7 +119,7 @@ func (c *Change) IsUpdate() bool { return c.Action == Add || c.Action == Amend }
 // IsQueueing reports whether the change concerns only the queue for a lease.
 func (c *Change) IsQueueing() bool { return c.Action == Wait || c.Action == Leave }
 
-// KeepsValueOrExpiry reports whether the change is a Touch or has KeepTTL. Both need release 0.6.0.
+// KeepsValueOrExpiry reports whether the change is a Touch or has KeepTTL.
 func (c *Change) KeepsValueOrExpiry() bool { return c.Action == Touch || c.KeepTTL }
 
 // NeedsQuorum reports whether the change depends on the key's current value, so that only the shard's log can
@@ -281,7 +281,7 @@ func AppendChangeOfKey(buf []byte, c *Change) []byte {
 		buf = codec.AppendUint(buf, uint64(c.TTL))
 	case Check, Delete, actionEnd:
 	}
-	expires := c.IsUpdate() && c.TTL != 0 // release 0.4.0 cannot read it, but is sent no commands
+	expires := c.IsUpdate() && c.TTL != 0
 	buf = appendFlags(buf, c.If.Asked, expires || c.Action == Put && c.KeepTTL)
 	if c.Previous {
 		buf[len(buf)-1] |= changePrevious
@@ -400,8 +400,7 @@ type Effect struct {
 	Status Status
 	// Value is the new value after Add and Acquire. After a failure it is the key's current value, or nil if there is
 	// none. It is a decimal number after Wait (the ticket) and after an Amend with Remove (how many of those elements
-	// were in the set; nil until the cluster is upgraded from release 0.4.0). With Change.Previous, it is the
-	// value that was replaced or deleted.
+	// were in the set). With Change.Previous, it is the value that was replaced or deleted.
 	Value   []byte
 	Expires hlc.Time // expiry of the value that was written or found; zero: never
 	// Revision is the timestamp of the version that was written, or of the value that a Check or a failed change has found.

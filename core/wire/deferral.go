@@ -6,7 +6,7 @@ import (
 )
 
 // Deferral makes a writer leave Slots out of its batches for a short while, because a state transfer will bring their
-// writes later (SPEC §8). It replaces the sender's earlier deferral, and needs the minimum release 0.6.0.
+// writes later (SPEC §8). It replaces the sender's earlier deferral.
 type Deferral struct {
 	Slots shard.Set
 }

@@ -24,6 +24,4 @@
 //	verification.go       the checksums with which replicas are compared
 //	absences.go           the poll before a dead member is evicted
 //	shard_log.go          the entries and messages of a shard's log
-//	leader_lease.go       the leader lease of release 0.4.0, which a node decodes and ignores
-//	legacy_encoding.go    decoding the messages of earlier releases
 package wire

@@ -34,7 +34,7 @@ const (
 	OpList         // some keys of a shard: see Listing
 )
 
-// Operations added in 0.4.0. The two numbers before OpChange are reserved for legacy_encoding.go.
+// The operations of atomic writes. The two numbers before OpChange are retired.
 const (
 	OpChange Op = OpList + 3 + iota // a Write, which the receiving node turns into OpStep requests
 	OpStep                          // between nodes only: a hidden.Step
@@ -167,7 +167,7 @@ type Forward struct {
 	Time    hlc.Time           // original timestamp of a write restored from a backup; else zero
 	TTL     uint32             // OpPut: see store.Version
 	Sent    Stamp              // writes: the sender's estimate of the target's clock at the time of sending; zero if unknown
-	If      Condition          // OpGet: Asked marks a quorum read, from release 0.6.0 on
+	If      Condition          // OpGet: Asked marks a quorum read
 	Client  view.IncarnationID // conditional writes: the node that the client contacted, unless it is the sender
 }
 
@@ -192,7 +192,10 @@ func (b *Forward) append(buf []byte) []byte {
 }
 
 func (b *Forward) read(r *codec.Reader) {
-	b.readOriginalFields(r)
+	b.Counter, b.Request, b.Final, b.Op = r.Uint(), r.Uint(), r.Bool(), Op(r.Byte())
+	b.Key = r.String()
+	b.Value = bytes.Clone(r.Bytes())
+	b.Shard, b.Context, b.Time = shard.ID(r.UintMax(math.MaxUint32)), causal.ReadContext(r, nil), hlc.Time(r.Uint())
 	b.Sent, b.TTL = readStamp(r), uint32(r.UintMax(math.MaxUint32))
 	if r.Bool() {
 		b.If, b.Client = ReadCondition(r), view.IncarnationID(r.Fixed64())
@@ -200,13 +203,6 @@ func (b *Forward) read(r *codec.Reader) {
 	if !b.isValid() {
 		r.Fail()
 	}
-}
-
-func (b *Forward) readOriginalFields(r *codec.Reader) {
-	b.Counter, b.Request, b.Final, b.Op = r.Uint(), r.Uint(), r.Bool(), Op(r.Byte())
-	b.Key = r.String()
-	b.Value = bytes.Clone(r.Bytes())
-	b.Shard, b.Context, b.Time = shard.ID(r.UintMax(math.MaxUint32)), causal.ReadContext(r, nil), hlc.Time(r.Uint())
 }
 
 // isValid reports whether the operation can be forwarded, and whether the fields that are set apply to it.
@@ -222,7 +218,7 @@ type Reply struct {
 	Context causal.Packed // causal context of the request and the version read or written, without retired replicas
 	Clock   hlc.Time      // timestamp of that version
 	Dot     causal.Dot
-	Count   uint64   // OpKeyCount, or see MarkOverBudget and MarkUnreadable; the encoding of 0.3.0 also uses it for Expires
+	Count   uint64   // OpKeyCount, or see MarkOverBudget and MarkUnreadable
 	Reason  string   // empty for StatusAnswered
 	Have    []byte   // OpList: a vector that the returned keys cover, encoded by causal.AppendVector
 	Expires hlc.Time // expiry time of the version; zero if it does not expire
@@ -255,14 +251,7 @@ func (b *Reply) IsUnreadable() bool { return b.Status == StatusForming && b.Coun
 
 func (*Reply) kind() kind { return kindReply }
 
-func (b *Reply) append(buf []byte) []byte { return b.appendAddedFields(b.appendOriginalFields(buf)) }
-
-func (b *Reply) appendAddedFields(buf []byte) []byte {
-	return codec.AppendUint(codec.AppendBytes(buf, b.Have), uint64(b.Expires))
-}
-
-// appendOriginalFields encodes the fields of a Reply that all releases understand, without those added later.
-func (b *Reply) appendOriginalFields(buf []byte) []byte {
+func (b *Reply) append(buf []byte) []byte {
 	return b.appendAfterValue(append(b.appendBeforeValue(buf), b.Value...))
 }
 
@@ -277,7 +266,9 @@ func (b *Reply) appendAfterValue(buf []byte) []byte {
 	buf = codec.AppendUint(buf, uint64(b.Clock))
 	buf = appendDot(buf, b.Dot)
 	buf = codec.AppendUint(buf, b.Count)
-	return codec.AppendString(buf, b.Reason)
+	buf = codec.AppendString(buf, b.Reason)
+	buf = codec.AppendBytes(buf, b.Have)
+	return codec.AppendUint(buf, uint64(b.Expires))
 }
 
 func (b *Reply) read(r *codec.Reader) {
@@ -287,13 +278,6 @@ func (b *Reply) read(r *codec.Reader) {
 
 // readShared is like read, but Value points into the input.
 func (b *Reply) readShared(r *codec.Reader) {
-	b.readOriginalFields(r)
-	b.Have = bytes.Clone(r.Bytes())
-	b.Expires = hlc.Time(r.Uint())
-}
-
-// readOriginalFields leaves Value pointing into the input.
-func (b *Reply) readOriginalFields(r *codec.Reader) {
 	b.Counter = r.Uint()
 	b.Status = Status(r.Byte())
 	b.Value = r.Bytes()
@@ -302,6 +286,8 @@ func (b *Reply) readOriginalFields(r *codec.Reader) {
 	b.Dot = readDot(r)
 	b.Count = r.Uint()
 	b.Reason = r.String()
+	b.Have = bytes.Clone(r.Bytes())
+	b.Expires = hlc.Time(r.Uint())
 	if b.Status == 0 || b.Status == StatusUnconfirmed || b.Status == StatusUnfit || b.Status == StatusTooOld || b.Status >= statusEnd {
 		r.Fail()
 	}

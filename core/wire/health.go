@@ -9,8 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// Health is the part of a Heartbeat in which a node reports its bad links and its own impairment (SPEC §4). It needs
-// release 0.6.0.
+// Health is the part of a Heartbeat in which a node reports its bad links and its own impairment (SPEC §4).
 type Health struct {
 	Links       []Link        // the sender's links that are not good in both directions
 	SyncLatency time.Duration // a lower bound on the time that its disk takes to sync, if that is long; otherwise zero
@@ -97,7 +96,7 @@ func (h *Health) read(r *codec.Reader) {
 // incarnationBytes is the size of an encoded incarnation id.
 const incarnationBytes = 8
 
-// Route lists the members that relay a message, in order. It is not empty, and needs release 0.6.0.
+// Route lists the members that relay a message, in order. It is not empty.
 type Route struct{ Via []view.IncarnationID }
 
 func (route *Route) append(buf []byte) []byte {

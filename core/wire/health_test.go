@@ -70,7 +70,7 @@ func healthExamples() []healthExample {
 		rest   = " 00 00 00"
 	)
 	return []healthExample{
-		{"heartbeat without a report, as in 0.5.0", message(nil, nil), "01 1a" + exampleHeader + serial + rest},
+		{"heartbeat without a report", message(nil, nil), "01 1a" + exampleHeader + serial + rest},
 		{"heartbeat with a report", message(nil, health), "01 1e" + exampleHeader + serial + report + rest},
 		{"change of health", change(health), "01 20" + exampleHeader + "04 05 01" + report},
 		{"recovery", change(nil), "01 20" + exampleHeader + "04 05 00"},

@@ -18,7 +18,7 @@ type Listing struct {
 	Limit  int    // maximum number of keys; with Since, a factor for the usual size of a part, or 0
 	Values bool   // include the values
 
-	// End and Reverse need release 0.6.0, and do not apply to Keys.
+	// End and Reverse do not apply to Keys.
 	End     string // if not empty, only keys less than this one
 	Reverse bool   // descending order; ignored with Since
 
@@ -29,11 +29,10 @@ type Listing struct {
 	// lists those that are commits. Since is then ignored.
 	Decisions bool
 
-	// Records adds the idempotency records to the changes of a query with Since and without Keys. It needs release 0.6.0.
+	// Records adds the idempotency records to the changes of a query with Since and without Keys.
 	Records bool
 
-	// Scale is a factor for the usual size of a part, or 0. It needs release 0.6.0. With Since it is only a hint, which
-	// that release ignores.
+	// Scale is a factor for the usual size of a part, or 0. With Since it is only a hint.
 	Scale int
 
 	// Filter, if not empty, takes the place of Prefix and Keys in a query with Since. It needs release 0.7.0.

@@ -42,9 +42,9 @@ type Welcome struct {
 	Decides    bool   // a majority of the voters seems to be up; false if the voters are unknown
 	Missing    string // the voters that are down, or ""
 
-	Location  view.Location // of a sender that may bootstrap a cluster; release 0.4.0 can decode only the zero value
+	Location  view.Location // of a sender that may bootstrap a cluster
 	Restoring bool          // likewise; see view.Member.Restoring
-	Host      string        // likewise, but only in response to an even challenge, which releases before 0.7.0 never send
+	Host      string        // likewise, but only in response to an even challenge
 }
 
 func (*Welcome) kind() kind { return kindWelcome }

@@ -19,7 +19,7 @@ type Notice struct {
 	SeenBoot uint64 // the highest boot number that the sender has seen from the receiver; sent only with a Serial
 
 	// SeenForward is the highest counter of the receiver's forwarded writes that the sender has accepted, or zero. It is
-	// sent only with a Serial, and needs release 0.6.0.
+	// sent only with a Serial.
 	SeenForward uint64
 }
 

@@ -108,8 +108,7 @@ type Pull struct {
 	// has no such time. It is set only in the first pull of a full transfer.
 	Watermark hlc.Time
 
-	// Bytes is the size that the reply should have. Zero leaves it to the source. Other values need the minimum release
-	// 0.6.0.
+	// Bytes is the size that the reply should have. Zero leaves it to the source.
 	Bytes int
 }
 
@@ -135,19 +134,15 @@ func (b *Pull) append(buf []byte) []byte {
 }
 
 func (b *Pull) read(r *codec.Reader) {
-	b.readOriginalFields(r)
+	b.Transfer, b.Full = r.Uint(), r.Bool()
+	b.Slots, b.Have = shard.ReadSet(r), causal.ReadVector(r, nil)
+	b.Boot, b.Cursor = r.Fixed64(), r.Uint()
 	b.Watermark = hlc.Time(r.Uint())
 	if b.Bytes != 0 {
 		if b.Bytes = int(r.UintMax(math.MaxInt32)); b.Bytes == 0 {
 			r.Fail()
 		}
 	}
-}
-
-func (b *Pull) readOriginalFields(r *codec.Reader) {
-	b.Transfer, b.Full = r.Uint(), r.Bool()
-	b.Slots, b.Have = shard.ReadSet(r), causal.ReadVector(r, nil)
-	b.Boot, b.Cursor = r.Fixed64(), r.Uint()
 }
 
 // State is the reply to a Pull: one part of the current versions that are new to the requester. Once the last part has

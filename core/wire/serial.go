@@ -2,8 +2,8 @@ package wire
 
 import "github.com/sequitur-kv/sequitur/core/codec"
 
-// Serial orders the heartbeats, notices and durability reports of one incarnation. A message with the zero Serial is
-// encoded as in release 0.4.0. Any other Serial selects a message kind that needs release 0.5.0.
+// Serial orders the heartbeats, notices and durability reports of one incarnation. A message with the zero Serial has a
+// different kind, whose encoding omits it.
 type Serial struct {
 	Boot    uint64 // the boot number, which increases with each process of the incarnation; never zero
 	Counter uint64 // increases within a boot

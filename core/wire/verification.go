@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
-// Checksums requests that a sibling compare some slots with the sender's copy (SPEC §8). It needs release 0.6.0.
+// Checksums requests that a sibling compare some slots with the sender's copy (SPEC §8).
 type Checksums struct {
 	ID        uint64 // chosen by the sender, and echoed in the response
 	Slots     shard.Set

@@ -21,9 +21,13 @@ func (e *VersionError) Error() string {
 	return fmt.Sprintf("wire: the peer speaks version %d of the peer protocol, this node version %d; run the same release everywhere", e.Theirs, Version)
 }
 
-// ErrUnknownKind is returned for a message from a later release, which the receiver skips. The error that wraps it
-// also wraps codec.ErrMalformed.
+// ErrUnknownKind is returned for a message of a kind that is retired or from a later release, which the receiver skips.
+// The error that wraps it also wraps codec.ErrMalformed.
 var ErrUnknownKind = errors.New("wire: unknown message type")
+
+func unknownKindError(k kind) error {
+	return fmt.Errorf("%w, %d: %w", ErrUnknownKind, k, codec.ErrMalformed)
+}
 
 // Message is one message between two nodes. It is shared freely and never modified.
 type Message struct {
@@ -58,7 +62,8 @@ type Body interface {
 // kind is the type of a message, as encoded in its header.
 type kind byte
 
-// The message types. The numbers 6, 8 and 9 are reserved for the encodings of older releases; see legacy_encoding.go.
+// The message types. The numbers 6, 8, 9 and 20 are retired. They must not be reused, because old recordings contain
+// them; see internal/migrate.
 const (
 	kindHello              kind = 1
 	kindWelcome            kind = 2
@@ -72,29 +77,22 @@ const (
 	kindPropose            kind = 13
 	kindFullHeartbeat      kind = 14
 	kindRestoringHeartbeat kind = 15
+	kindPull               kind = 16
+	kindForward            kind = 17
+	kindReply              kind = 18
+	kindDurabilityReport   kind = 19
+	kindNotice             kind = 21
+	kindRelease            kind = 22
+	kindLogAppend          kind = 23
+	kindLogAck             kind = 24
+	kindLogVote            kind = 25
 
-	// Since 0.4.0.
-	kindPull             kind = 16
-	kindForward          kind = 17
-	kindReply            kind = 18
-	kindDurabilityReport kind = 19
-	kindLeaderLease      kind = 20
-	kindNotice           kind = 21
-	kindRelease          kind = 22
-
-	// Since 0.5.0.
-	kindLogAppend kind = 23
-	kindLogAck    kind = 24
-	kindLogVote   kind = 25
-
-	// Since 0.5.0: the forms with a Serial.
+	// The forms with a Serial.
 	kindNumberedHeartbeat kind = 26
 	kindNumberedNotice    kind = 27
 	kindNumberedReport    kind = 28
 
-	kindPing kind = 29 // since 0.5.0
-
-	// Since 0.6.0.
+	kindPing            kind = 29
 	kindHealthHeartbeat kind = 30
 	kindRelayed         kind = 31 // the header is followed by a Route, and then by the type of the body
 	kindHealthChange    kind = 32
@@ -114,7 +112,7 @@ const (
 	kindEnd kind = 42
 )
 
-// newBody returns an empty body of the given kind, or nil if the kind is legacy or unknown.
+// newBody returns an empty body of the given kind, or nil if the kind is unknown.
 func newBody(k kind) Body {
 	switch k {
 	case kindHello:
@@ -153,8 +151,6 @@ func newBody(k kind) Body {
 		return &Heartbeat{Restoring: true}
 	case kindDurabilityReport:
 		return new(DurabilityReport)
-	case kindLeaderLease:
-		return new(LeaderLease)
 	case kindNotice:
 		return new(Notice)
 	case kindRelease:
@@ -212,7 +208,7 @@ func AppendShared(buf []byte, m *Message) (head, value, tail []byte) {
 	if !ok {
 		return Append(buf, m), nil, nil
 	}
-	return b.appendBeforeValue(appendHeader(buf, m)), b.Value, b.appendAddedFields(b.appendAfterValue(nil))
+	return b.appendBeforeValue(appendHeader(buf, m)), b.Value, b.appendAfterValue(nil)
 }
 
 // Encoder encodes messages. If consecutive messages share a body, it encodes the body only once. The zero value is
@@ -255,8 +251,8 @@ func appendHeader(buf []byte, m *Message) []byte {
 	return buf
 }
 
-// Decode decodes the output of Append, or a legacy encoding. The result shares no memory with data. The error is a
-// *VersionError for another wire version, ErrUnknownKind for an unknown kind, and otherwise codec.ErrMalformed.
+// Decode decodes the output of Append. The result shares no memory with data. The error is a *VersionError for another
+// wire version, ErrUnknownKind for an unknown kind, and otherwise codec.ErrMalformed.
 func Decode(data []byte) (*Message, error) {
 	m := new(Message)
 	kind, encoded, err := m.readHeader(data, nil)
@@ -332,7 +328,7 @@ func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte
 		}
 	}
 	if k >= kindEnd && r.Err() == nil {
-		return 0, nil, fmt.Errorf("%w, %d: %w", ErrUnknownKind, k, codec.ErrMalformed)
+		return 0, nil, unknownKindError(k)
 	}
 	return k, r.Raw(r.Remaining()), r.Err()
 }
@@ -341,7 +337,7 @@ func (m *Message) readHeader(data []byte, lastRoute *Route) (k kind, body []byte
 func readBody(r *codec.Reader, k kind, encoded []byte) (Body, error) {
 	body := newBody(k)
 	if body == nil {
-		return readLegacyBody(k, encoded)
+		return nil, unknownKindError(k)
 	}
 	*r = codec.NewReader(encoded)
 	body.read(r)

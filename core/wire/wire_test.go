@@ -176,12 +176,6 @@ func bodies() []func(t *rapid.T) wire.Body {
 			}
 			return b
 		},
-		func(t *rapid.T) wire.Body {
-			return &wire.LeaderLease{
-				Owners: number(t), Round: number(t), Ballot: wire.Ballot{Time: hlc.Time(number(t)), Replica: 4}, Until: hlc.Time(number(t)),
-				Answer: rapid.Bool().Draw(t, "answer"), Before: hlc.Time(number(t)), Have: drawCoverage(t),
-			}
-		},
 		func(t *rapid.T) wire.Body { return &wire.StandIn{Address: "c:1", After: view.IncarnationID(number(t))} },
 		func(t *rapid.T) wire.Body { return &wire.Enter{Address: "c:1", Instead: view.IncarnationID(number(t))} },
 		func(t *rapid.T) wire.Body { return &wire.Configuration{Encoded: drawBytes(t)} },
@@ -220,27 +214,12 @@ func drawMessage(t *rapid.T) *wire.Message {
 	}
 }
 
-// drawSerial picks a serial, or zero for the encoding of release 0.4.0.
+// drawSerial picks a serial, which may be zero.
 func drawSerial(t *rapid.T) wire.Serial {
 	if rapid.Bool().Draw(t, "numbered") {
 		return wire.Serial{Boot: rapid.Uint64Min(1).Draw(t, "boot"), Counter: rapid.Uint64().Draw(t, "counter")}
 	}
 	return wire.Serial{}
-}
-
-// isWritten reports whether data is the encoding of m. A legacy encoding is only decoded, so for it isWritten reports
-// whether the current encoding of m is canonical: a recording stores that one.
-func isWritten(m *wire.Message, data []byte) bool {
-	encoded := wire.Append(nil, m)
-	kind := data[1]
-	if m.Route != nil { // the kind of the body ends the header
-		kind = data[len(wire.Append(nil, &wire.Message{Epoch: m.Epoch, Route: m.Route, Body: &wire.Raft{}}))-2]
-	}
-	if kind == 6 || kind == 8 || kind == 9 {
-		again, err := wire.Decode(encoded)
-		return err == nil && bytes.Equal(wire.Append(nil, again), encoded)
-	}
-	return bytes.Equal(encoded, data)
 }
 
 func TestRoundTrip(t *testing.T) {
@@ -332,7 +311,7 @@ func TestOneEncoding(t *testing.T) {
 		for _, with := range []byte{0, 1, 0x80, 0xff, data[at] + 1, rapid.Byte().Draw(t, "byte")} {
 			changed := bytes.Clone(data)
 			changed[at] = with
-			if m, err := wire.Decode(changed); err == nil && !isWritten(m, changed) {
+			if m, err := wire.Decode(changed); err == nil && !bytes.Equal(wire.Append(nil, m), changed) {
 				t.Fatalf("%x is read as %T, which is written as %x", changed, m.Body, wire.Append(nil, m))
 			}
 		}
@@ -362,6 +341,29 @@ func TestOtherVersionsAreRefused(t *testing.T) {
 	}
 }
 
+// A node skips a message of a retired kind, like one from a later release.
+func TestRetiredKinds(t *testing.T) {
+	for _, m := range []*wire.Message{
+		{From: 1, To: 2, Body: &wire.Raft{}},
+		{From: 1, To: 2, Body: &wire.Raft{}, Times: wire.Times{Passed: 1}},
+		{From: 1, To: 2, Body: &wire.Raft{}, Route: &wire.Route{Via: []view.IncarnationID{3}}},
+	} {
+		data := wire.Append(nil, m)
+		at := len(data) - 2 // an extended header ends with the kind, and the body has one byte
+		if m.Route == nil && m.Times == (wire.Times{}) {
+			at = 1
+		}
+		for _, kind := range []byte{6, 8, 9, 20} {
+			data[at] = kind
+			for _, decode := range []func([]byte) (*wire.Message, error){wire.Decode, wire.DecodeShared, new(wire.Decoder).Decode} {
+				if _, err := decode(data); !errors.Is(err, wire.ErrUnknownKind) {
+					t.Errorf("%x: got %v, want an unknown kind", data, err)
+				}
+			}
+		}
+	}
+}
+
 // The decoder must reject values that are out of range, so that later code need not.
 func TestRangesAreChecked(t *testing.T) {
 	for name, body := range map[string]wire.Body{
@@ -388,10 +390,10 @@ func TestRangesAreChecked(t *testing.T) {
 	}
 }
 
-// FuzzDecode checks that Decode never panics, and accepts only canonical and legacy encodings.
+// FuzzDecode checks that Decode never panics, and accepts only canonical encodings.
 func FuzzDecode(f *testing.F) {
 	f.Add(wire.Append(nil, &wire.Message{From: 1, Body: &wire.Hello{Address: "a:1", Challenge: 5, View: []string{"a:1", "b:1"}, ShardCount: 1}}))
-	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.DurabilityReport{}, &wire.LeaderLease{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {
+	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.DurabilityReport{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {
 		f.Add(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: body}))
 	}
 	for _, body := range []wire.Body{&wire.LogAppend{Entry: &wire.LogEntry{ID: 1e9 + 1}}, &wire.LogAck{Barrier: 1}, &wire.LogVote{Response: true}} {
@@ -405,7 +407,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if !isWritten(m, data) {
+		if !bytes.Equal(wire.Append(nil, m), data) {
 			t.Fatalf("%x is written as %x", data, wire.Append(nil, m))
 		}
 	})

@@ -21,6 +21,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
+	"github.com/sequitur-kv/sequitur/internal/migrate"
 )
 
 // maxItemBytes is the maximum size of one item in a recording. It limits the memory that a corrupt length field can
@@ -35,6 +36,10 @@ type Replayer struct {
 	Input   core.Input
 	Output  core.Output
 	Digests uint64 // number of recorded output digests that the replay has matched
+
+	// Obsolete is the name of the last input if that is a message with no equivalent in this release, and otherwise "".
+	// The machine never sees such a message: Input is a wake-up at the time of its arrival.
+	Obsolete string
 
 	// End is the reason why the recording ends. It is set when Next returns io.EOF.
 	End string
@@ -196,6 +201,7 @@ func (p *Replayer) decodeInput(payload []byte) error {
 		StoreBytes:       p.budget.store,
 		ValueBytes:       p.budget.values,
 	}
+	p.Obsolete = ""
 	switch p.Input.Kind {
 	case core.InputWake, core.InputStop, core.InputStartImports, core.InputVerify:
 	case core.InputLoaded:
@@ -205,8 +211,11 @@ func (p *Replayer) decodeInput(payload []byte) error {
 	case core.InputRequest:
 		p.Input.Request = readRequest(&r)
 	case core.InputMessage:
-		message, err := wire.Decode(r.Raw(r.Remaining()))
-		if err != nil {
+		message, err := migrate.Message(r.Raw(r.Remaining()))
+		if name, ok := errors.AsType[migrate.ObsoleteError](err); ok {
+			p.Input.Kind = core.InputWake
+			p.Obsolete = string(name)
+		} else if err != nil {
 			return err
 		}
 		p.Input.Message = message

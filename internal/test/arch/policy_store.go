@@ -137,10 +137,11 @@ var storePolicies = []packagePolicy{
 		},
 	},
 	{packages: "./internal/auth"},
+	{packages: "./internal/migrate", pure: true, allow: []string{"./core/..."}, never: portable},
 	{packages: "./internal/planapi", allow: []string{"./core/view"}},
 	{
 		packages: "./internal/recording",
-		allow:    []string{"./core/...", s2},
+		allow:    []string{"./core/...", "./internal/migrate", s2},
 		never:    portable,
 	},
 	{packages: "./internal/recovery", allow: []string{"./core/...", "./internal/base/keylist", "./internal/base/words"}, never: portable},
