@@ -3,7 +3,6 @@ package core
 import (
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -40,7 +39,7 @@ func (an *announcer) currentHeartbeat() *wire.Heartbeat {
 
 // healthTimer is the timer of announceHealth.
 func (an *announcer) healthTimer() timer {
-	return timerIf(an.configuration.Enables(release.HealthReports) && an.ownHealth() != an.announcedHealth, an.nextHealthAt)
+	return timerIf(an.configuration != nil && an.ownHealth() != an.announcedHealth, an.nextHealthAt)
 }
 
 // announceHealth sends this node's new report to the neighbors that may be reachable.

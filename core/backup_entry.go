@@ -110,34 +110,24 @@ func SurvivesForget(key []byte) bool { return len(key) > 1 && key[0] == recordIm
 
 // EndOfImportRecords returns the records that must follow n records made by ImportRecord. Without them a node treats
 // the restore as incomplete, and does not start.
-func EndOfImportRecords(n uint64) []Record { return endOfBackupRecords(n, firstSchema) }
+func EndOfImportRecords(n uint64) []Record {
+	return []Record{formatRecord(), {Key: []byte{recordImport}, Value: codec.AppendUint(nil, n)}}
+}
 
-// EndOfImportRecordsWithTTL is like EndOfImportRecords, for a backup in which some keys may have a TTL. Releases that
-// do not support TTLs reject these records.
-func EndOfImportRecordsWithTTL(n uint64) []Record { return endOfBackupRecords(n, expiringSchema) }
-
-// EndOfSnapshotImportRecords is like EndOfImportRecordsWithTTL, for the backup of a whole cluster. A cluster that the node
+// EndOfSnapshotImportRecords is like EndOfImportRecords, for the backup of a whole cluster. A cluster that the node
 // bootstraps serves no keys until the imports are done. Only the last n imports count as keys in the progress.
 func EndOfSnapshotImportRecords(n uint64) []Record {
-	records := endOfBackupRecords(n, shardLogSchema)
+	records := EndOfImportRecords(n)
 	records[1].Value = codec.AppendBool(records[1].Value, true)
 	return records
 }
 
 // EndOfPartImportRecords is like EndOfSnapshotImportRecords, and identifies the imports as a part of a backup. A cluster
-// that the node bootstraps imports and serves nothing until its members have all parts. Releases before 0.6.0 reject
-// these records.
+// that the node bootstraps imports and serves nothing until its members have all parts.
 func EndOfPartImportRecords(n uint64, part view.BackupPart) []Record {
-	records := endOfBackupRecords(n, namesSchema)
-	records[1].Value = view.AppendBackupPart(codec.AppendBool(records[1].Value, true), part)
+	records := EndOfSnapshotImportRecords(n)
+	records[1].Value = view.AppendBackupPart(records[1].Value, part)
 	return records
-}
-
-func endOfBackupRecords(n, schema uint64) []Record {
-	return []Record{
-		{Key: []byte{recordFormat}, Value: codec.AppendUint(nil, schema)},
-		{Key: []byte{recordImport}, Value: codec.AppendUint(nil, n)},
-	}
 }
 
 func backupEntryOfVersion(v *store.Version) BackupEntry {

@@ -168,10 +168,6 @@ func (i *backupImporter) persistUnfinishedImports() {
 	}
 	i.queue.cancelLoad()
 	for _, at := range slices.Concat(i.queue.pending, i.queue.failed) {
-		entry, _ := i.queue.entry(at)
-		if entry.TTL != 0 {
-			i.requireSchema(expiringSchema)
-		}
 		if !i.config.hasStoreBudget() && !i.queue.isCold(at) {
 			r := i.queue.record(at)
 			i.addRecord(recordImport, r.Key[1:], r.Value)
@@ -179,11 +175,9 @@ func (i *backupImporter) persistUnfinishedImports() {
 	}
 	count := codec.AppendUint(nil, i.total)
 	if i.snapshot {
-		i.requireSchema(shardLogSchema)
 		count = codec.AppendBool(count, true)
 	}
 	if i.part.Count > 0 {
-		i.requireSchema(namesSchema)
 		count = view.AppendBackupPart(count, i.part)
 	}
 	i.addRecord(recordImport, nil, count)

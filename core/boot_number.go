@@ -1,7 +1,6 @@
 package core
 
 import (
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -10,13 +9,10 @@ import (
 // clock rather than the disk, which may be full or may have lost data. If the clock has gone back, the peers report
 // the boot number of the previous process in their notices, and the node moves above it.
 
-// nextSerial returns the serial for a new message. It returns zero while some member may run release 0.4.0.
+// nextSerial returns the serial for a new message.
 func (pl *placement) nextSerial() wire.Serial {
 	if pl.serial.Boot == 0 {
 		pl.raiseBootNumber(0)
-	}
-	if !pl.configuration.Enables(release.BootNumbers) {
-		return wire.Serial{}
 	}
 	pl.serial.Counter++
 	return pl.serial

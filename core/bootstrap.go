@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/forming"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/token"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -44,7 +43,7 @@ func (cs *clusterSeeker) startSeekingCluster(earlierVote view.BootstrapProposal)
 	self := cs.identity
 	self.Location = cs.config.Location
 	self.Restoring = cs.imports.inProgress && cs.imports.snapshot
-	self.Host = cs.config.hostIn(cs.config.MaxRelease)
+	self.Host = cs.config.PhysicalHost
 	cs.enterStage(stageSeeking)
 	cs.bootstrapper = forming.New(self, cs.config.View, cs.config.ShardCount, earlierVote)
 }
@@ -201,7 +200,7 @@ func (cs *clusterSeeker) requestToJoin(c *view.Configuration, address string, me
 // of Hello messages, since the other responses to the first one usually open the gate.
 func (cs *clusterSeeker) mayStandIn(c *view.Configuration) bool {
 	hasWaited := cs.mono-cs.gate.since >= cs.config.HeartbeatInterval/2
-	return hasWaited && c.Enables(release.StandIns) && !c.AwaitsRestore() && !cs.imports.inProgress
+	return hasWaited && !c.AwaitsUpgrade() && !c.AwaitsRestore() && !cs.imports.inProgress
 }
 
 // sendHellos sends Hello to the other initial members, and to the other nodes that may know its cluster.
@@ -259,7 +258,6 @@ func (cs *clusterSeeker) castBootstrapVote(repeat bool) (formed view.BootstrapPr
 		cs.probe(ProbeFormLifeChanged)
 	}
 	if fresh {
-		cs.requireSchema(shardLogSchema) // release 0.4.0 cannot decode the vote
 		cs.addRecord(recordBootstrapVote, nil, view.AppendBootstrapProposal(nil, proposal))
 	}
 	body := &wire.BootstrapVote{Founding: proposal}

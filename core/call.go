@@ -158,7 +158,6 @@ type callResult struct {
 	reason  string
 	lateAt  time.Duration // for an internal task: call.lateAt
 
-	overBudget bool // with wire.StatusFull: there is no room for the idempotency record
 	unreadable bool // with wire.StatusForming: no source has delivered a cold value
 }
 

@@ -50,12 +50,8 @@ func (cu *catchUpTracker) requestReportsFromReplicas() {
 	}
 }
 
-// wasMadeAfterReturn reports whether a durability report is known to postdate this node's last restart or pause. A
-// report without a serial counts unless it arrives right after a pause, during which it may have been queued.
+// wasMadeAfterReturn reports whether a durability report is known to postdate this node's last restart or pause.
 func (cu *catchUpTracker) wasMadeAfterReturn(report *wire.DurabilityReport) bool {
-	if report.Serial.Boot == 0 {
-		return cu.isWriteDelayAfterPauseOver()
-	}
 	return report.InReplyTo.Boot == cu.serial.Boot && report.InReplyTo.Counter > cu.resumedAt
 }
 

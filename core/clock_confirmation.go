@@ -17,7 +17,7 @@ const (
 
 // isBoundAhead reports whether commands start times to live later than the local clock would.
 func (c *clockTracker) isBoundAhead() bool {
-	return c.bounds.isBounded() && c.bounds.latest > c.local+clockSlack && !c.expiresByTimestamps()
+	return c.bounds.isBounded() && c.bounds.latest > c.local+clockSlack
 }
 
 // checkUpperBound compares the upper bound with the clocks that have been read since the given time.

@@ -213,7 +213,7 @@ func (c *clockTracker) upperMillis() int64 {
 // unless it contradicts the earlier ones: the member may have been suspended in between.
 func (c *clockTracker) adoptUpperBound(from view.IncarnationID, millis, age int64) {
 	hasOtherBound := c.bounds.isBounded() && c.adoptedFrom != from
-	if millis == 0 || hasOtherBound || c.expiresByTimestamps() {
+	if millis == 0 || hasOtherBound {
 		return
 	}
 	offset := millis - c.mono.Milliseconds()
@@ -262,9 +262,9 @@ func (c *clockTracker) startMillis() int64 {
 }
 
 // isTimeUnknown reports whether a minority of wrong clocks could make latestMillis too early. Of two members, one is no
-// minority. Before the upgrade to 0.7.0, every clock is trusted.
+// minority.
 func (c *clockTracker) isTimeUnknown() bool {
-	return !c.bounds.isBounded() && len(c.otherHosts) > 1 && !c.expiresByTimestamps()
+	return !c.bounds.isBounded() && len(c.otherHosts) > 1
 }
 
 // dispute returns how far the clocks of a majority are apart if that is at least maxUncertainty, and otherwise zero.

@@ -35,7 +35,6 @@ type cluster struct {
 	output       core.Output
 	observe      func(format string, args ...any)
 	hooks        hooks
-	unnumbered   bool // deliver removes the serials of messages
 	unchecked    bool // step does not call Machine.Check, whose cost grows with the data
 	relays       bool // messages follow their routes; otherwise a cut or held link cannot be bypassed
 }
@@ -334,9 +333,6 @@ func (c *cluster) deliver(e envelope) {
 	m, err := wire.Decode(e.data)
 	if err != nil {
 		c.t.Fatalf("%s: %v", e.link(), err)
-	}
-	if c.unnumbered {
-		removeSerial(m.Body)
 	}
 	if c.hooks.delivered != nil {
 		c.hooks.delivered(e, m, c.nodes[e.to] == nil || c.nodes[e.to].machine == nil)

@@ -92,7 +92,7 @@ func (q *commandQueue) actOn(batch shardlog.Batch, c *call, r *apply.Result) {
 	case apply.Missing:
 		q.transfers.repairForRequest(r.Missing, r.MissingSlot)
 		c.lagging = true
-		if c.leavesWaitToCoordinator(q.configuration) {
+		if c.leavesWaitToCoordinator() {
 			q.giveUp(c)
 		}
 	default:

@@ -7,7 +7,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -257,7 +256,7 @@ func (q *commandQueue) giveUp(c *call) {
 		q.responder.rejectForSlowLoad(c)
 	case c.locked:
 		q.responder.respond(c, c.rejection(wire.StatusBusy, apply.KeyLocked))
-	case c.lagging && q.configuration.Enables(release.CoordinatorWaits): // an earlier coordinator would not retry
+	case c.lagging:
 		q.responder.respond(c, callResult{status: wire.StatusUnsatisfied})
 	case q.isDelayedByLoad(c):
 		q.rejectForOverload(c)
@@ -305,8 +304,7 @@ func (c *Config) commandTimeout() time.Duration { return c.ForwardTimeout * 3 / 
 // reports whether it did. Those writes are probably out of reach too, and another node may serve the client at once.
 func (q *commandQueue) rejectIfNoQuorum(c *call) bool {
 	l := q.logs.Open()
-	if !c.needsQuorum() || l == nil || !q.servesSlot(c.slot) || !q.configuration.Enables(release.EarlyRejections) ||
-		q.logs.IsQuorumAvailable(l.ShardLog) {
+	if !c.needsQuorum() || l == nil || !q.servesSlot(c.slot) || q.logs.IsQuorumAvailable(l.ShardLog) {
 		return false
 	}
 	q.responder.respond(c, c.rejection(wire.StatusNoMajority, q.obstacles.obstacle(c)))

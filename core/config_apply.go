@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -26,18 +25,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.restartAsNewIncarnation(next)
 		return // without persisting next, which would hide the loss after a crash
 	}
-	if m.expiresByTimestamps() && next.Enables(release.ReachedTime) {
-		m.expiry.upgrade()
-		m.collector.noteUnknownTombstones()
-	}
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	isRestored := next == m.seeker.restored
 	if !isRestored {
-		if next.Enables(release.SenderNames) {
-			m.requireSchema(namesSchema)
-		} else if next.HasShardLogs() {
-			m.requireSchema(shardLogSchema)
-		}
 		m.markAdoptedAt(m.addRecord(recordConfiguration, nil, m.scratch))
 		if old == nil {
 			m.counters.reserveBlock() // reserve request numbers now, in case the disk hangs later
@@ -79,7 +69,7 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 		m.collector.beginEpoch()
 		m.raft.beginEpoch()
 	}
-	if old == nil || old.Epoch != next.Epoch || old.MinRelease != next.MinRelease {
+	if old == nil || old.Epoch != next.Epoch {
 		m.verifier.beginEpoch(old)
 	}
 	if old == nil || old.Reshard.Started != next.Reshard.Started {

@@ -25,8 +25,7 @@ type configExchange struct {
 func (cx *configExchange) syncConfigurationWith(from int, epoch uint64) (caughtUp bool) {
 	p := &cx.peers[from]
 	caughtUp = p.epoch != 0 && p.epoch < epoch && epoch == cx.configuration.Epoch
-	wasNotSent := cx.durable < cx.adoptedAt || cx.mono-p.configs.next > cx.config.SuspectAfter
-	p.observeEpoch(epoch, cx.mono, epoch >= cx.configuration.Epoch || wasNotSent || p.diskFull)
+	p.observeEpoch(epoch)
 	switch {
 	case epoch > cx.configuration.Epoch:
 		cx.requestConfiguration()

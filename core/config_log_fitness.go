@@ -11,7 +11,7 @@ import (
 // isUnfit reports whether a member has been impaired for a while, and a quorum of the voters would serve the log clearly
 // better.
 func (l *configLog) isUnfit(member int) bool {
-	return l.monitor != nil && l.monitor.IsWorseThanAny(member) && l.hasBetterQuorum(member)
+	return l.monitor.IsWorseThanAny(member) && l.hasBetterQuorum(member)
 }
 
 func (l *configLog) hasBetterQuorum(member int) bool {
@@ -28,7 +28,7 @@ func (l *configLog) hasBetterQuorum(member int) bool {
 func (l *configLog) replaceLeaderIfNeeded() {
 	status := l.Status()
 	leader := l.configuration.MemberOf(view.IncarnationID(status.Leader))
-	if l.monitor == nil || leader < 0 || leader == l.self || len(status.Voters) == 0 {
+	if leader < 0 || leader == l.self || len(status.Voters) == 0 {
 		return
 	}
 	if slices.Contains(status.Voters, status.Leader) && !(l.isUnfit(leader) && l.monitor.Report(leader) != nil) {

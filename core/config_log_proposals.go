@@ -7,7 +7,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -101,9 +100,8 @@ func (l *configLog) owesLeavingReport(member int) bool {
 
 // reportLocation proposes this node's region, zone and host to the configuration log, if the configuration has others.
 func (l *configLog) reportLocation() {
-	if l.configuration.Enables(release.Locations) && !l.isLocationReported() {
-		host := l.config.hostIn(l.configuration.MinRelease)
-		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location, Host: host})
+	if !l.configuration.AwaitsUpgrade() && !l.isLocationReported() {
+		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location, Host: l.config.PhysicalHost})
 	}
 }
 
@@ -132,8 +130,8 @@ func (l *configLog) reportBackup(value []byte) callResult {
 	switch hasMajority, _ := l.majorityStatus(); {
 	case !ok || r.Close() != nil:
 		return callResult{status: wire.StatusInvalid, reason: "The request has no time of a backup"}
-	case !l.configuration.Enables(release.BackupTimes):
-		return callResult{status: wire.StatusTooOld, reason: "Recording a backup needs release 0.7.0 on all members"}
+	case l.configuration.AwaitsUpgrade():
+		return callResult{status: wire.StatusTooOld, reason: "A backup cannot be recorded until the cluster has finished its upgrade"}
 	case l.readOnly:
 		return callResult{status: wire.StatusFull, reason: l.describeOutOfSpace(l.self)}
 	case !hasMajority:

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -53,11 +52,11 @@ func (l *configLog) mayBeRestoringBackup(incarnation view.IncarnationID) bool {
 }
 
 // mayHaveUnfinishedWrites reports whether the removal of a leaving member must wait for its report. A member that is
-// down or whose disk is full cannot send one, and release 0.4.0 sends none unless it has a shard to hand over. The wait
-// lasts only as long as a forwarded write can, since the member may not be receiving any messages.
+// down or whose disk is full cannot send one. The wait lasts only as long as a forwarded write can, since the member may
+// not be receiving any messages.
 func (l *configLog) mayHaveUnfinishedWrites(leaver view.IncarnationID) bool {
 	i := l.configuration.MemberOf(leaver)
-	return l.owesLeavingReport(i) && l.configuration.Enables(release.LeavingReports) && l.detector.Up(i) && !l.peers[i].diskFull &&
+	return l.owesLeavingReport(i) && l.detector.Up(i) && !l.peers[i].diskFull &&
 		l.mono-l.epochSince < l.config.DependencyWait+l.config.ForwardTimeout
 }
 

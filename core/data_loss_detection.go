@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -68,8 +67,7 @@ func (ld *lossDetector) detectLostDependency(known causal.Dot) bool {
 // The node keeps its data if it has no sibling to copy from. It also does if the watermark has none of its own later
 // writes and the epoch is unchanged, because the vectors then reveal any lost deletion.
 func (ld *lossDetector) detectLostPromise(watermark causal.Context) bool {
-	if watermark.Clock <= max(ld.promises.upTo, ld.collector.watermark.Clock) || ld.promises.epoch > watermark.Epoch ||
-		!ld.configuration.Enables(release.PromiseBounds) {
+	if watermark.Clock <= max(ld.promises.upTo, ld.collector.watermark.Clock) || ld.promises.epoch > watermark.Epoch {
 		return false
 	}
 	if len(ld.sources) == 0 || ld.configuration.Epoch == ld.promises.epoch && watermark.Vector.Get(ld.replica) <= ld.promises.ownSeq {

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -82,9 +80,6 @@ func (rt *callRouter) parkForDependency(c *call, missing causal.Dot) {
 // for, unless the last heartbeat of a sibling that is up covers it. If the author's disk has lost the write, a token may
 // be the only proof, and no repair would end the wait. Durability reports do not count: they may precede the loss.
 func (rt *callRouter) reportMissingWrites(author int) {
-	if !rt.configuration.Enables(release.MissingWrites) {
-		return
-	}
 	for _, list := range rt.waiting.missing {
 		calls := list.calls.Items()
 		if len(calls) == 0 || !rt.memberOwnsReplicaID(author, list.replica) {
@@ -102,13 +97,11 @@ func (rt *callRouter) reportMissingWrites(author int) {
 
 // leavesWaitToCoordinator reports whether c is part of a transaction that may have locked keys in other shards. Such a
 // call does not wait long for a dependency, and its coordinator then waits without any lock.
-func (c *call) leavesWaitToCoordinator(in *view.Configuration) bool {
-	return (c.takesLocks() || c.commitsAtHome()) && in.Enables(release.CoordinatorWaits)
-}
+func (c *call) leavesWaitToCoordinator() bool { return c.takesLocks() || c.commitsAtHome() }
 
 // dependencyWaitOf returns how long c may wait for its dependencies.
 func (rt *callRouter) dependencyWaitOf(c *call) time.Duration {
-	if c.leavesWaitToCoordinator(rt.configuration) {
+	if c.leavesWaitToCoordinator() {
 		return min(rt.config.HeartbeatInterval/2, rt.config.DependencyWait)
 	}
 	return rt.config.DependencyWait

@@ -154,7 +154,7 @@ func (d *peerDiscovery) sendHelloToSilentMembers() {
 		if d.detector.Up(i) {
 			alone = false // up, or not yet suspected
 		}
-		if !d.detector.Up(i) && (d.incarnationOf(i) == 0 || !d.isDistant(i)) || d.peers[i].unverified || d.wasAway {
+		if !d.detector.Up(i) && (d.incarnationOf(i) == 0 || !d.isDistant(i)) || d.wasAway {
 			d.sendToAddress(d.addressOf(i), 0, d.adoptedAt, hello)
 		}
 	}

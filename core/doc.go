@@ -191,7 +191,7 @@
 //	config_log_fitness.go    replacing an unfit or departing leader of that log
 //	leaving_voters.go        when a leaving member gives up its vote
 //	upgrade.go               raising the minimum release
-//	upgrade_leftovers.go     what release 0.4.0 leaves behind
+//	inherited_receipts.go    the receipts that release 0.4.0 stored in tombstones
 //	admin_request.go         membership and reshard requests; rollback of a stalled reshard
 //	planned_change.go        previews, and the requests that the planner judges
 //	liveness_check.go        which members are running when such a request arrives

@@ -17,59 +17,35 @@ type expiryClock struct {
 	clocks *clockTracker
 }
 
-// expiresByTimestamps reports whether the cluster has yet to be upgraded to release 0.7.0. Earlier releases have no
-// reached time, and use the hybrid time in its place.
-func (rs *replicaState) expiresByTimestamps() bool { return rs.schema < reachedSchema }
-
 // now returns the time up to which keys have expired at this node. It is never zero.
 func (e *expiryClock) now() hlc.Time {
-	now := max(hlc.At(e.clocks.agreedMillis()), hlc.EndOf(max(e.reached, e.seenReached)))
-	if !e.expiresByTimestamps() {
-		return now
-	}
-	limit := e.wall
-	if e.clocks.bounds.isBounded() {
-		limit += maxClockLead.Milliseconds()
-	}
-	return max(now, min(hlc.At(limit), e.clock.Highest()))
+	return max(hlc.At(e.clocks.agreedMillis()), hlc.EndOf(max(e.reached, e.seenReached)))
 }
 
 // nowFor returns the time up to which keys have expired for a request with the given context.
 func (e *expiryClock) nowFor(context *causal.Context) hlc.Time {
-	times := apply.Times{Passed: e.now(), ByTimestamps: e.expiresByTimestamps()}
-	return times.PassedFor(apply.Plain, context)
+	return max(e.now(), context.ReachedTime())
 }
 
 // times returns this node's knowledge of the present.
 func (e *expiryClock) times() apply.Times {
 	return apply.Times{
-		Next:         max(hlc.At(e.wall), e.clock.Highest()+1),
-		Passed:       e.now(),
-		Start:        hlc.At(e.clocks.startMillis()),
-		Latest:       hlc.At(e.clocks.latestMillis()),
-		Unbounded:    e.clocks.isTimeUnknown(),
-		Unconfirmed:  e.clocks.dispute() != 0 || e.clocks.isBoundAhead(),
-		ByTimestamps: e.expiresByTimestamps(),
+		Next:        max(hlc.At(e.wall), e.clock.Highest()+1),
+		Passed:      e.now(),
+		Start:       hlc.At(e.clocks.startMillis()),
+		Latest:      hlc.At(e.clocks.latestMillis()),
+		Unbounded:   e.clocks.isTimeUnknown(),
+		Unconfirmed: e.clocks.dispute() != 0 || e.clocks.isBoundAhead(),
 	}
 }
 
 // reveal records, at this node and in context, that a key has been found expired whose expiry time is at. A response
 // that shows this must wait for the returned position.
 func (e *expiryClock) reveal(at hlc.Time, context *causal.Context) Position {
-	if !e.expiresByTimestamps() {
-		reached := min(at, e.nowFor(context)).Millis() // an earlier release may have expired the key too soon
-		context.Reached = max(context.Reached, reached)
-		e.advanceReached(reached)
-	}
+	reached := min(at, e.nowFor(context)).Millis() // an earlier release may have expired the key too soon
+	context.Reached = max(context.Reached, reached)
+	e.advanceReached(reached)
 	return e.advanceClock(at)
-}
-
-// upgrade switches to the reached time. The keys that have expired by the hybrid time stay expired, unless their expiry
-// time is more than maxClockLead ahead.
-func (e *expiryClock) upgrade() {
-	e.requireSchema(reachedSchema)
-	limit := hlc.At(e.clocks.agreedMillis() + maxClockLead.Milliseconds())
-	e.advanceReached(min(e.clock.Highest(), limit).Millis())
 }
 
 // addTimes sets Message.Times in the messages of this Step.
@@ -77,7 +53,7 @@ func (e *expiryClock) upgrade() {
 // The reached time travels with the entries and votes of the shard logs, so every later leader has it; with data that
 // may include expired keys; and with the reports that allow their tombstones to be dropped.
 func (e *expiryClock) addTimes() {
-	if e.configuration == nil || e.expiresByTimestamps() {
+	if e.configuration == nil {
 		return
 	}
 	for i := range e.out.Sends {
@@ -117,9 +93,6 @@ func (e *expiryClock) addTimes() {
 
 // receiveTimes handles Message.Times, before the body of the message.
 func (e *expiryClock) receiveTimes(from int, message *wire.Message) {
-	if e.expiresByTimestamps() {
-		return
-	}
 	e.advanceReached(message.Times.Reached)
 	switch message.Body.(type) {
 	case *wire.DurabilityReport:
@@ -143,8 +116,6 @@ func (m *Machine) DeadlineTime() (millis int64, ok bool) {
 		return 0, false
 	case isUnknown && (m.servedShard == nil || !m.seesQuorumOf(m.servedShard)):
 		return 0, false
-	case m.expiresByTimestamps():
-		return 0, true
 	case !isUnknown && m.clocks.hybridClockLead() >= maxClockLead: // records expire late, so ended streams would pile up
 		return 0, true
 	}

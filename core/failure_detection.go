@@ -29,11 +29,6 @@ func (fd *failureDetector) markHeardFrom(from int, message *wire.Message) {
 		fd.discovery.markClusterReached(fd.addressOf(from))
 	}
 	p := &fd.peers[from]
-	if fd.monitor == nil {
-		p.endWait()
-		fd.markUp(from)
-		return
-	}
 	_, isHeartbeat := message.Body.(*wire.Heartbeat)
 	if _, isReply := message.Body.(*wire.Reply); !isHeartbeat && fd.isDistant(from) {
 		isHeartbeat = isReply
@@ -52,9 +47,9 @@ func (fd *failureDetector) markHeardFrom(from int, message *wire.Message) {
 
 // markUp restarts the failure timeout of a member, unless it cannot hear this node. After the member's shutdown its
 // message may be a delayed one, so no requests are forwarded to the member until a wire.Notice shows that it has
-// restarted. Without boot numbers, a wire.Welcome shows that too.
+// restarted.
 func (fd *failureDetector) markUp(from int) {
-	if fd.monitor != nil && fd.monitor.IsDeaf(from) {
+	if fd.monitor.IsDeaf(from) {
 		return
 	}
 	if fd.detector.MarkHeardFrom(from, fd.mono) {
@@ -109,9 +104,6 @@ func (fd *failureDetector) measureHealth() {
 
 // updateHealth acts on the monitor's conclusions. A member that cannot hear this node is down, whatever it sends.
 func (fd *failureDetector) updateHealth() {
-	if fd.monitor == nil {
-		return
-	}
 	if fd.monitor.Update(fd.mono) {
 		for _, member := range fd.others {
 			if fd.monitor.IsDeaf(member) && fd.detector.MarkDown(member) {
@@ -128,7 +120,7 @@ func (fd *failureDetector) updateHealth() {
 
 // receiveHealth records a member's report from its current boot, unless a newer one has arrived.
 func (fd *failureDetector) receiveHealth(from int, serial wire.Serial, report *wire.Health) {
-	if fd.monitor != nil && fd.peers[from].acceptHealth(serial) {
+	if fd.peers[from].acceptHealth(serial) {
 		wasLow := fd.hasLowDisk(from)
 		fd.monitor.SetReport(fd.mono, from, report)
 		if fd.hasLowDisk(from) != wasLow {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -61,7 +60,7 @@ func (fw *callForwarder) forwardToMember(c *call, target int, final bool) {
 		c.deadline = fw.mono + fw.config.ForwardTimeout
 	}
 	retryAfter := fw.config.RetryInterval
-	if c.op.Writes() && fw.configuration.Enables(release.ForwardRetries) {
+	if c.op.Writes() {
 		retryAfter = fw.resendInterval()
 	}
 	c = fw.responder.suspendCall(c, callForwarded, fw.config.ForwardTimeout, retryAfter)
@@ -118,15 +117,13 @@ func (fw *callForwarder) sendForward(c *call, target int, final bool) {
 }
 
 // resendForwardedWrite sends a forwarded write again, to the same incarnation and with the same counter, so it still
-// runs at most once. The write or its reply may have been lost. Release 0.5.0 resends it only once.
+// runs at most once. The write or its reply may have been lost.
 func (fw *callForwarder) resendForwardedWrite(c *call) {
-	fw.waiting.reschedule(c, c.deadline)
-	if c.isFromLocalRestore() {
-		return // imports have their own retries
+	if c.isFromLocalRestore() { // imports have their own retries
+		fw.waiting.reschedule(c, c.deadline)
+		return
 	}
-	if fw.configuration.Enables(release.ForwardRetries) {
-		fw.waiting.reschedule(c, fw.mono+fw.resendInterval()+time.Duration(len(c.forward.Value))*fw.config.Limits.ResendPerByte)
-	}
+	fw.waiting.reschedule(c, fw.mono+fw.resendInterval()+time.Duration(len(c.forward.Value))*fw.config.Limits.ResendPerByte)
 	target := fw.configuration.MemberOf(c.lastForwardTarget())
 	if target >= 0 && fw.detector.Up(target) && fw.catchUp.isWriteDelayAfterPauseOver() {
 		fw.sendToMember(target, c.after, c.forward)
@@ -285,8 +282,7 @@ func (fw *callForwarder) forwardsToLeader(c *call) bool {
 	case leader != 0:
 		fw.probe(ProbeConditionHandedOn)
 		isFromMember := c.isForwardedByMember() && fw.configuration.MemberOf(c.forwarder) >= 0
-		isFromOtherShard := isFromMember && !slices.Contains(l.Voters, c.forwarder)
-		if isFromOtherShard && fw.configuration.Enables(release.LeaderHints) {
+		if isFromMember && !slices.Contains(l.Voters, c.forwarder) { // it is in another shard
 			l.NameLeader(c.forwarder)
 		}
 		fw.forwardToMember(c, fw.configuration.MemberOf(leader), true)

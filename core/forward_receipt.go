@@ -5,7 +5,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -89,7 +88,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 	case reply.Status == wire.StatusWaiting:
 		c.deadline = min(rt.mono+rt.config.DependencyWait+rt.config.ForwardTimeout, c.maxDeadline)
 		// A command is still resent, in case its reply is lost.
-		if !c.isWritingCommand() || !rt.configuration.Enables(release.ForwardRetries) {
+		if !c.isWritingCommand() {
 			rt.waiting.reschedule(c, c.deadline)
 		}
 		c.waitsAtOwner = true
@@ -121,7 +120,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		r := callResult{
 			status: reply.Status, value: reply.Value, context: reply.Context, merged: true, clock: reply.Clock,
 			dot: reply.Dot, reason: reply.Reason, have: reply.Have, expires: reply.Expires,
-			overBudget: reply.IsOverBudget(rt.configuration), unreadable: reply.IsUnreadable(),
+			unreadable: reply.IsUnreadable(),
 		}
 		if r.status == wire.StatusAnswered {
 			r.count = reply.Count

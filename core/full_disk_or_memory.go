@@ -64,7 +64,7 @@ func (pl *placement) describeMembersOutOfSpace() string {
 			full = append(full, pl.describeOutOfSpace(i))
 		case pl.hasLowDisk(i):
 			full = append(full, describeLowDisk(pl.addressOf(i)))
-		case pl.monitor != nil && pl.detector.Up(i) && pl.monitor.IsShortOfMemory(i):
+		case pl.detector.Up(i) && pl.monitor.IsShortOfMemory(i):
 			full = append(full, fmt.Sprintf("The memory of %s is full: raise its --max-memory, or delete keys", pl.addressOf(i)))
 		}
 	}

@@ -4,20 +4,13 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/internal/health"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// This file connects the health monitor to the node (§4). There is no monitor until all members run release 0.6.0.
+// This file connects the health monitor to the node (§4). A node without a configuration has no monitor.
 
 // rebuildMonitor gives the monitor the members of a new configuration.
 func (pl *placement) rebuildMonitor() {
-	if !pl.configuration.Enables(release.HealthReports) {
-		return
-	}
-	if pl.monitor == nil {
-		pl.monitorEpoch = pl.configuration.Epoch
-	}
 	members := make([]health.Member, len(pl.configuration.Members))
 	for i := range members {
 		members[i] = health.Member{
@@ -33,9 +26,6 @@ func (pl *placement) rebuildMonitor() {
 
 // routeTo returns the members that relay messages to a member, or nil.
 func (pl *placement) routeTo(member int) *wire.Route {
-	if pl.monitor == nil {
-		return nil
-	}
 	route := pl.monitor.Route(member)
 	if route != nil && pl.repeatsAddress(route, member) {
 		return nil
@@ -45,20 +35,12 @@ func (pl *placement) routeTo(member int) *wire.Route {
 
 // impairmentOf returns how badly a member, which may be this node, would serve requests; see health.Margin.
 func (pl *placement) impairmentOf(member int) int {
-	if pl.monitor == nil {
-		return 0
-	}
 	impairment, _ := pl.monitor.Impairment(member)
 	return impairment
 }
 
 // costOfUsing is like impairmentOf, but also counts the way to a peer.
-func (pl *placement) costOfUsing(member int) int {
-	if pl.monitor == nil {
-		return 0
-	}
-	return pl.monitor.Cost(member)
-}
+func (pl *placement) costOfUsing(member int) int { return pl.monitor.Cost(member) }
 
 // isWorseThan reports whether requests are clearly better served by the member other.
 func (pl *placement) isWorseThan(member, other int) bool {
@@ -66,12 +48,7 @@ func (pl *placement) isWorseThan(member, other int) bool {
 }
 
 // ownHealth returns the report for this node's heartbeats, or nil.
-func (pl *placement) ownHealth() *wire.Health {
-	if pl.monitor == nil {
-		return nil
-	}
-	return pl.monitor.Report(pl.self)
-}
+func (pl *placement) ownHealth() *wire.Health { return pl.monitor.Report(pl.self) }
 
 // sendProbe sends a message that measures or reports the state of links, both directly and along the member's route. A
 // node that is shutting down sends many, and no longer needs its bad links measured.
@@ -117,14 +94,4 @@ func (rs *replicaState) timeReads() {
 		started, ended := rs.values.ReadProgress()
 		rs.monitor.TimeReads(rs.mono, started, ended)
 	}
-}
-
-// reportIn returns the report in a member's heartbeat. A member that has missed the upgrade to release 0.6.0 reports
-// nothing, so one that keeps ignoring this node's configuration is presumed not to hear it.
-func (pl *placement) reportIn(from int, heartbeat *wire.Heartbeat) *wire.Health {
-	p := &pl.peers[from]
-	if heartbeat.Health != nil || heartbeat.Full || p.epoch >= pl.monitorEpoch || pl.mono-p.behindSince <= pl.config.SuspectAfter {
-		return heartbeat.Health
-	}
-	return &wire.Health{Links: []wire.Link{{Peer: pl.identity.Life, In: wire.LinkSilent}}}
 }

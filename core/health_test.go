@@ -6,21 +6,17 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// healthActivity records the events in a cluster that release 0.5.0 would not understand.
+// healthActivity records how a cluster reacts to a fault.
 type healthActivity struct{ relayed, reported, transferred bool }
 
-// activityDuring runs commands on a shard that n1 leads, during a fault. The first old nodes run release 0.5.0.
-func activityDuring(t *testing.T, old int, fault func(*cluster)) (a healthActivity) {
+// activityDuring runs commands on a shard that n1 leads, during a fault.
+func activityDuring(t *testing.T, fault func(*cluster)) (a healthActivity) {
 	c := newCluster(t, 3, 1, func(config *core.Config) {
 		if config.Location.Region, config.LeaderRegion = "west", "east"; config.Address == "n3" {
 			config.Location.Region = "east"
-		}
-		if old--; old >= 0 {
-			config.MaxRelease = release.V050
 		}
 	})
 	c.relays = true
@@ -52,12 +48,12 @@ func activityDuring(t *testing.T, old int, fault func(*cluster)) (a healthActivi
 	return a
 }
 
-func TestHealthWaitsForTheRelease(t *testing.T) {
+func TestReactionsToFaults(t *testing.T) {
 	relayed, transferred := healthActivity{relayed: true}, healthActivity{transferred: true}
 	for _, test := range []struct {
 		name  string
 		fault func(*cluster)
-		least healthActivity // with the current release, which also reports each fault
+		least healthActivity // besides the report of the fault
 	}{
 		{"leader outside the preferred region", func(*cluster) {}, transferred},
 		{"broken link", func(c *cluster) { c.cut["n1->n2"], c.cut["n2->n1"] = true, true }, relayed},
@@ -68,13 +64,8 @@ func TestHealthWaitsForTheRelease(t *testing.T) {
 		{"short memory", func(c *cluster) { c.nodes["n1"].memory = core.MemoryShort }, transferred},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			if a := activityDuring(t, 0, test.fault); !a.reported || test.least.relayed && !a.relayed || test.least.transferred && !a.transferred {
-				t.Errorf("with the current release: got %+v, want reports and %+v", a, test.least)
-			}
-			for _, old := range []int{1, 3} {
-				if a := activityDuring(t, old, test.fault); a != (healthActivity{}) {
-					t.Errorf("with %d nodes of release 0.5.0: got %+v, want nothing", old, a)
-				}
+			if a := activityDuring(t, test.fault); !a.reported || test.least.relayed && !a.relayed || test.least.transferred && !a.transferred {
+				t.Errorf("got %+v, want reports and %+v", a, test.least)
 			}
 		})
 	}

@@ -45,7 +45,6 @@ func (m *Machine) sendHeartbeats() {
 		return
 	}
 	m.collector.broadcastDurabilityReport(m.failures.distant.turn)
-	m.executor.confirmVerdictsBeforeUpgrade()
 	m.recoverer.look()
 	if m.rareBranch("replicas.compare") {
 		m.verifier.passes.Restart()
@@ -97,7 +96,7 @@ func (m *Machine) receiveHeartbeat(from int, heartbeat *wire.Heartbeat) {
 	}
 	p.applyHeartbeat(heartbeat)
 	m.updateProbation()
-	m.failures.receiveHealth(from, heartbeat.Serial, m.reportIn(from, heartbeat))
+	m.failures.receiveHealth(from, heartbeat.Serial, heartbeat.Health)
 	m.confirmer.requestScan()
 	m.confirmer.setPeerDiskFull(from, heartbeat.Full)
 	m.raft.UnmarkDead(consensus.ID(m.incarnationOf(from)))

@@ -9,7 +9,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 // wantHosts checks the hosts in the configuration of each node.
@@ -81,14 +80,6 @@ func TestHostsWaitForUpgrade(t *testing.T) {
 			config.MaxRelease = release.V060
 		}
 	})
-	c.hooks.delivered = func(e envelope, m *wire.Message, _ bool) {
-		if w, ok := m.Body.(*wire.Welcome); ok && e.to == "n3" && w.Host != "" {
-			t.Error("release 0.6.0 could not decode the welcome")
-		}
-		if v, ok := m.Body.(*wire.BootstrapVote); ok && v.Founding.Founders[0].Host != "" {
-			t.Error("release 0.6.0 could not decode the vote")
-		}
-	}
 	c.advance(5 * time.Second)
 	c.wantHosts("", "", "")
 	c.crash("n3")

@@ -43,8 +43,7 @@ func (e *nodeEnv) resultForFullBudget(c *call) callResult {
 	if e.recordPressureFor(c) > e.records {
 		whose = " for this client"
 	}
-	// Release 0.6.0 recognizes this rejection by the start of its text.
 	reason := "Idempotency records have used up their share of the memory of " + e.config.Address + whose +
 		"; nothing was written. Retry once some have expired, or give the nodes of the shard more memory"
-	return callResult{status: wire.StatusFull, overBudget: true, reason: reason}
+	return callResult{status: wire.StatusFull, reason: reason}
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -48,25 +47,6 @@ func TestBudgetOfRecords(t *testing.T) {
 		c.wantReplayed(wire.Write{ID: wire.StreamIDPrefix + "barrier789abcdefABCDEF.1", Changes: []wire.Change{{Key: "other", Action: wire.Check}}}, false)
 		c.wantReplayed(wire.Write{ID: "frees memory", Changes: changeEach(keys, wire.Change{Action: wire.Delete})}, false)
 	})
-}
-
-// The clients of release 0.5.0 resend a PUT without its key after this status.
-func TestBudgetAsksOldClientsToOmitKey(t *testing.T) {
-	statuses := map[string]wire.Status{wire.GeneratedIDPrefix + "7": wire.StatusTooOld, streamKey(1): wire.StatusFull, "chosen": wire.StatusFull}
-	for _, formats := range []release.Number{release.V060, release.Formats} {
-		c := newCluster(t, 3, 1, func(config *core.Config) { config.MaxRelease = formats })
-		c.advance(3 * time.Second)
-		c.setPressure(core.RecordsFull, core.MemoryFree)
-		w := putOnStream(1)
-		for _, w.Alone = range []bool{true, false} {
-			for id, want := range statuses {
-				w.ID = id
-				c.wantWriteStatus("n1", w, want)
-				c.wantWriteStatus("n2", w, want) // one of the two gets the rejection from the leader
-			}
-		}
-		c.wantValues([]string{"k"}, "")
-	}
 }
 
 func TestStatsCountRecords(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -145,20 +144,6 @@ func TestReleaseAfterReshard(t *testing.T) {
 		c.wantNoRecords()
 		c.wantWriteStatus("n4", w, wire.StatusLate)
 	})
-}
-
-func TestNoDeadlinesOrAccountsBeforeUpgrade(t *testing.T) {
-	c := newClusterOfRelease(t, release.V060)
-	if now := c.deadlineIn(0); now != 0 {
-		t.Errorf("a node offers the time %d before the upgrade", now)
-	}
-	w := endingStream{c, []string{"k"}, wire.MaxDeadline}.call(1)
-	w.Deadline = 0
-	c.wantWriteStatus("n1", w, wire.StatusLate)
-	c.wantReplayed(wire.Write{ID: "chosen", Client: "ada", Changes: w.Changes}, false)
-	if size := c.recordBytesOf("ada"); size != 0 {
-		t.Errorf("%d bytes of records have an account, which release 0.6.0 cannot read", size)
-	}
 }
 
 func TestNoDeadlinesWhileTimestampsAreAhead(t *testing.T) {

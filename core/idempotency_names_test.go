@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	inner "github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -71,22 +70,4 @@ func TestNamesLastAsLongAsRecords(t *testing.T) {
 	if v := c.nodes["n1"].machine.Lookup(namesKey); v != nil && !v.Deleted {
 		t.Errorf("the names have not expired: %+v", v)
 	}
-}
-
-// Release 0.5.0 cannot decode a step that has a sender.
-func TestNamesWaitForUpgrade(t *testing.T) {
-	c := newClusterOfRelease(t, release.V050)
-	c.wantReplayed(increment([]string{"n"}, "before", "ada"), false)
-	namesKey := (&inner.Sender{Credential: 1, Name: "ada", Home: "n"}).NamesKey()
-	if v := c.nodes["n1"].machine.Lookup(namesKey); v != nil {
-		t.Errorf("the names were written before the upgrade: %+v", v)
-	}
-	clear(c.cut)
-	for i := range 3 { // no command fails during the upgrade
-		c.wantReplayed(increment([]string{"n"}, fmt.Sprint("during ", i), "ada"), false)
-	}
-	c.wantMinRelease(release.Formats)
-	c.wantReplayed(increment([]string{"n"}, "before", "ada"), true)
-	c.wantReplayed(increment([]string{"n"}, "after", "ada"), false)
-	c.wantReplayed(increment([]string{"n"}, "after", ""), true)
 }

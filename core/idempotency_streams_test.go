@@ -8,8 +8,9 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	inner "github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
+	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -146,51 +147,17 @@ func TestPlainCallKeepsStreamForWholeWindow(t *testing.T) {
 	c.wantWriteStatus("n1", addOnStream(1, []string{"k"}), wire.StatusReused)
 }
 
-func TestStreamSpansUpgrade(t *testing.T) {
-	c := newClusterOfRelease(t, release.V050)
-	single, transaction := addOnStream(1, []string{"a"}), addOnStream(2, []string{"b", "c"})
-	for _, w := range []wire.Write{single, transaction, putOnStream(3)} {
-		c.wantReplayed(w, false)
-		key := inner.StreamCallOf(w.ID).RecordKey(shard.SlotOf(w.Changes[0].Key))
-		if c.nodes["n1"].machine.Lookup(key) != nil {
-			t.Errorf("%q has a record that release 0.5.0 does not know", w.ID)
-		}
-	}
-	clear(c.cut)
-	c.advance(3 * time.Second)
-	c.wantMinRelease(release.Formats)
-	for _, w := range []wire.Write{single, transaction, putOnStream(3)} {
-		c.wantReplayed(w, true)
-	}
-	c.wantValues([]string{"a", "b", "c"}, "1")
-}
-
-// A coordinator that has not learned of the upgrade does not name the stream, so its retry would miss the record.
-func TestStreamRetryAtNodeBeforeUpgrade(t *testing.T) {
+// Release 0.5.0 recorded a call on a stream like any other write, and a retry must still find that record.
+func TestStreamRetryFindsEarlierRecord(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
 	c.advance(3 * time.Second)
-	single, transaction := addOnStream(1, []string{"a"}), addOnStream(2, []string{"b", "c"})
-	c.wantReplayed(single, false)
-	c.wantReplayed(transaction, false)
-	id := inner.IDOf("b", transaction.ID)
-	attempt := inner.Attempt{Decision: inner.DecisionKey("b", id), Time: c.nodes["n1"].machine.Lookup("b").Clock(), Nonce: 1, Arbiter: inner.ByLog}
-	commit := inner.Decision{Verdict: inner.Committed, Attempt: attempt, Brief: true, Digest: inner.Digest{1}, Keys: []string{"b", "c"}}
-	m, from := c.nodes["n1"].machine, c.nodes["n2"].machine
-	for i, request := range []struct {
-		key  string
-		step inner.Step
-	}{
-		{"a", inner.Step{Kind: inner.Apply, Change: single.Changes[0], ID: inner.IDOf("a", single.ID), Digest: inner.Digest{1}, Brief: true}},
-		{"b", inner.Step{Kind: inner.Transact, Changes: transaction.Changes, Attempt: attempt, ID: id, Digest: inner.Digest{1}, Brief: true}},
-		{"b", inner.Step{Kind: inner.Lock, Changes: transaction.Changes, Attempt: attempt}},
-		{attempt.Decision, inner.Step{Kind: inner.Decide, Proposal: commit}},
-	} {
-		c.step("n1", core.Input{Kind: core.InputMessage, Message: &wire.Message{
-			Cluster: m.Configuration().Cluster, Epoch: 1, From: from.Incarnation(), To: m.Incarnation(),
-			Body: &wire.Forward{Counter: 1<<30 + uint64(i), Op: wire.OpStep, Key: request.key, Value: request.step.Encode(), If: wire.Condition{Asked: true}},
-		}})
-		c.settle()
+	w := addOnStream(1, []string{"a"})
+	receipt := inner.Receipt{
+		ID: inner.ClientIDOf(w.Client, "a", w.ID), Print: inner.PrintOf(w.Changes), Clock: hlc.At(epochMillis),
+		Effect: wire.Effect{Status: wire.StatusCreated, Value: []byte("1")},
 	}
+	c.inherit(store.Version{Key: inner.ReceiptKey(shard.SlotOf("a"), receipt.ID), Value: inner.AppendReceipt(nil, &receipt), TTL: 300})
 	c.advance(3 * time.Second)
-	c.wantValues([]string{"a", "b", "c"}, "1")
+	c.wantReplayed(w, true)
+	c.wantValues([]string{"a"}, "")
 }

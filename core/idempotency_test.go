@@ -159,35 +159,18 @@ func TestRetrySpansUpgrade(t *testing.T) {
 		store.Version{Key: decision.Attempt.Decision, Value: inner.AppendDecision(nil, &decision), TTL: 300},
 	)
 	c.advance(3 * time.Second)
-	during := put("during")
-	during.Alone = true
-	c.wantReplayed(during, false)
-	if v := c.nodes["n2"].machine.Lookup(inner.ReceiptKey(shard.SlotOf("during"), inner.IDOf("during", "id"))); v == nil || inner.ReadReceipt(v.Value).Digest != (inner.Digest{}) {
-		t.Errorf("release 0.4.0 could not use the record %+v", v)
-	}
+	c.wantWriteStatus("n1", transaction, wire.StatusNoMajority)
+	early := put("own")
+	early.Alone = true
+	c.wantReplayed(early, true)
+	early = put("during")
+	early.Alone = true
+	c.wantReplayed(early, false)
 	clear(c.cut)
 	c.advance(10 * time.Second)
 	c.wantUpgraded(true)
 	for _, w := range []wire.Write{put("own"), put("inline"), put("during"), transaction} {
 		c.wantReplayed(w, true)
-	}
-}
-
-// A node that has not learned of the upgrade omits the client from the ID, so its retry would miss the first attempt.
-func TestRetryAtNodeBeforeUpgrade(t *testing.T) {
-	c := newCluster(t, 3, 1, nil)
-	c.advance(3 * time.Second)
-	w := wire.Write{ID: "id", Client: "ada", Changes: []wire.Change{{Key: "n", Action: wire.Add, Amount: 1}}}
-	c.wantReplayed(w, false)
-	step := inner.Step{Kind: inner.Apply, Change: w.Changes[0], ID: inner.IDOf("n", w.ID), Print: inner.PrintOf(w.Changes)}
-	m, from := c.nodes["n1"].machine, c.nodes["n2"].machine
-	c.step("n1", core.Input{Kind: core.InputMessage, Message: &wire.Message{
-		Cluster: m.Configuration().Cluster, Epoch: 1, From: from.Incarnation(), To: m.Incarnation(),
-		Body: &wire.Forward{Counter: 1 << 30, Op: wire.OpStep, Key: "n", Value: step.Encode(), If: wire.Condition{Asked: true}},
-	}})
-	c.advance(time.Second)
-	if got := string(m.Lookup("n").Value); got != "1" {
-		t.Errorf("the counter is %s after one addition and its retry", got)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 func (cs *clusterSeeker) persistIncarnation() {
 	cs.incarnationUnsaved = false
-	cs.requireSchema(firstSchema)
+	cs.addRecord(recordFormat, nil, formatRecord().Value)
 	cs.incarnationSavedAt = cs.addRecord(recordIncarnation, nil, append(codec.AppendFixed64(nil, uint64(cs.identity.Life)), cs.identity.Key[:]...))
 }
 

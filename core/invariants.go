@@ -73,8 +73,6 @@ func (m *Machine) CheckRestored(next *Machine) error {
 	case m.identity != next.identity:
 		return fmt.Errorf("restart changes the node's identity from incarnation %s at address %s to incarnation %s at address %s",
 			m.identity.Life, m.identity.Address, next.identity.Life, next.identity.Address)
-	case m.schema != next.schema:
-		return fmt.Errorf("restart changes the record format from %d to %d", m.schema, next.schema)
 	case m.clock.Highest() != next.clock.Highest():
 		return fmt.Errorf("restart changes the hybrid logical clock from %s to %s", m.clock.Highest(), next.clock.Highest())
 	case m.reached != next.reached:

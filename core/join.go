@@ -241,9 +241,6 @@ func (m *Machine) receiveWelcomeAsMember(message *wire.Message, welcome *wire.We
 		m.configs.sendConfigurationIfOutdated(welcome.Address, message.From, 0)
 	case message.Cluster == m.configuration.Cluster:
 		m.discovery.markClusterReached(welcome.Address)
-		if i := m.configuration.MemberOf(message.From); i >= 0 && m.peers[i].unverified {
-			m.peers[i].confirmRestart()
-		}
 		m.handleWelcomeConfiguration(message, welcome)
 		if m.configuration != nil {
 			m.configs.sendConfigurationIfOutdated(welcome.Address, message.From, message.Epoch)

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
@@ -10,7 +9,6 @@ type journal struct {
 	*nodeEnv
 	position Position // position before the current Step
 	dirty    bool     // this Step changed durable state
-	schema   uint64   // format number of the records; 0 if none is persisted
 	scratch  []byte   // reusable buffer for encoding
 }
 
@@ -48,26 +46,10 @@ func (j *journal) addRecord(kind byte, id []byte, value []byte) Position {
 	return position
 }
 
-// requireSchema raises the format version of this node's disk records to at least version, so that older releases
-// refuse to load the records that follow.
-func (j *journal) requireSchema(version uint64) {
-	if j.schema < version {
-		j.schema = version
-		j.addRecord(recordFormat, nil, codec.AppendUint(nil, version))
-	}
-}
-
-func (j *journal) restoreSchema(r *codec.Reader) { j.schema = r.Uint() }
-
 func (j *journal) persistVersion(v *store.Version) {
 	if j.config.Volatile {
 		j.markDirty()
 		return
-	}
-	if v.HasMetadataOrSystemKey() {
-		j.requireSchema(metadataSchema)
-	} else if v.TTL != 0 {
-		j.requireSchema(expiringSchema)
 	}
 	j.scratch = store.AppendVersion(j.scratch[:0], v)
 	j.addRecord(recordVersion, []byte(v.Key), j.scratch)

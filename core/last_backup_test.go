@@ -41,5 +41,5 @@ func TestLastBackup(t *testing.T) {
 
 func TestLastBackupWaitsForUpgrade(t *testing.T) {
 	c := newReplacingCluster(t, 3, 0, func(config *core.Config) { config.MaxRelease = release.V060 })
-	c.wantResponse(c.reportBackup("n1", view.BackedUp{Time: 5}), wire.StatusTooOld, "0.7.0")
+	c.wantResponse(c.reportBackup("n1", view.BackedUp{Time: 5}), wire.StatusTooOld, "upgrade")
 }

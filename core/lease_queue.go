@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -101,7 +100,7 @@ func (q *leaseQueue) notifyFirst() {
 	stored, _ := q.node.store.Lookup(q.key)
 	v := mergeOptional(stored, q.node.commands.logs.Open().Unapplied(q.key))
 	times := q.node.commands.evaluator.expiry.times()
-	now := times.PassedFor(apply.Command, &causal.Context{})
+	now := times.Passed
 	if v != nil && !v.Deleted && !v.ExpiredBy(now) {
 		q.remove(func(w *leaseWaiter) bool { return w.notified }) // one that has lost a race returns with its ticket
 	} else if first := q.waiters[0]; first.request != nil {

@@ -6,7 +6,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/internal/loader"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -108,7 +107,7 @@ func (l *keyLister) respondWithKeys(c *call, q *wire.Listing) {
 			value = values.read(v)
 		}
 		var revision hlc.Time
-		if q.Values && l.configuration.Enables(release.Revisions) {
+		if q.Values {
 			revision = v.Clock()
 		}
 		part = wire.AppendEntryWithRevision(part, v.Key, value, v.Expires(), revision)
@@ -143,7 +142,7 @@ func (l *keyLister) respondWithListingPart(c *call, r callResult, observed causa
 	// A watcher resumes from the reached time of its token, or from the hybrid time if there is none.
 	now := l.expiry.now()
 	isAhead := observed.Clock.Millis()-now.Millis() >= maxClockSkew.Milliseconds()
-	if !l.expiresByTimestamps() && (isAhead || observed.Reached != 0) {
+	if isAhead || observed.Reached != 0 {
 		passed := min(now, observed.Clock).Millis() - 1     // the last whole millisecond
 		observed.Reached = max(observed.Reached, passed, 1) // zero would mean none
 	}

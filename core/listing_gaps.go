@@ -61,8 +61,7 @@ func (l *keyLister) lacksKnownWrites() bool {
 func (l *keyLister) lacksWritesOfUpOwners() bool {
 	for i := range l.sources {
 		s := &l.sources[i]
-		diskHangs := l.monitor != nil && l.monitor.HasHangingDisk(s.member)
-		if !l.detector.Up(s.member) || diskHangs {
+		if !l.detector.Up(s.member) || l.monitor.HasHangingDisk(s.member) {
 			continue
 		}
 		p := &l.peers[s.member]

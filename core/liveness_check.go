@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -23,7 +22,7 @@ type livenessCheck struct {
 func (ad *adminHandler) checkLiveness(req *adminRequest) (seen view.Observations, isOver bool) {
 	seen = ad.replacer.observe(ad.replacer.overdue())
 	seen.Silent = ad.downIncarnations()
-	if ad.readOnly || !ad.configuration.Enables(release.BootNumbers) { // no response would count
+	if ad.readOnly { // no response would count
 		return seen, true
 	}
 	if req.check == nil {

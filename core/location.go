@@ -2,22 +2,14 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// hostIn returns this node's host, or "" if the formats of the given release have no hosts.
-func (c *Config) hostIn(formats release.Number) string {
-	if !formats.Enables(release.Hosts) {
-		return ""
-	}
-	return c.PhysicalHost
-}
-
-// isLocationReported reports whether the configuration has this node's current region, zone and host.
+// isLocationReported reports whether the configuration has this node's current region, zone and host. It has no hosts
+// before its upgrade.
 func (pl *placement) isLocationReported() bool {
 	self := &pl.configuration.Members[pl.self]
-	return self.Location == pl.config.Location && self.Host == pl.config.hostIn(pl.configuration.MinRelease)
+	return self.Location == pl.config.Location && (self.Host == pl.config.PhysicalHost || pl.configuration.AwaitsUpgrade())
 }
 
 // affinity returns the affinity between two members of the configuration log.

@@ -3,7 +3,6 @@ package core
 import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -16,7 +15,7 @@ import (
 // that takes locks waits regardless.
 func (q *commandQueue) awaitLock(c *call, blocker *store.Version) {
 	isStranded := blocker != nil && !q.CanDecide(blocker)
-	if isStranded && !c.takesLocks() && q.configuration.Enables(release.EarlyRejections) {
+	if isStranded && !c.takesLocks() {
 		reason := apply.KeyLocked + ", and its outcome needs a quorum of shard " + q.homeOf(blocker).ID.String()
 		q.responder.respond(c, c.rejection(wire.StatusNoMajority, reason))
 		return

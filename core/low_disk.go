@@ -24,9 +24,6 @@ func (pl *placement) hasLowDisk(member int) bool {
 	if member == pl.self {
 		return pl.lowDisk
 	}
-	if pl.monitor == nil {
-		return false
-	}
 	report := pl.monitor.Report(member)
 	return report != nil && report.LowDisk
 }

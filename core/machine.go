@@ -1,14 +1,12 @@
 package core
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -266,18 +264,15 @@ func (m *Machine) runInternalTasks() {
 	}
 }
 
-// updateSpace records the state of the disk and the memory. Members of earlier releases avoid only a read-only node, so
-// a low disk counts as full until the cluster is upgraded.
+// updateSpace records the state of the disk and the memory. A low disk still has room for deletions, but counts as full
+// at a node that has yet to join a cluster.
 func (m *Machine) updateSpace(input *Input) {
 	if m.lowDisk != (input.Disk != DiskFree) {
 		m.confirmer.requestScan() // imports do not wait for a low disk
 	}
 	m.readSpace(input)
-	full := input.Full
-	if m.lowDisk && !full {
-		full = !cmp.Or(m.configuration, m.seeker.restored).Enables(release.LowDiskDeletions)
-	}
-	m.updateReadOnlyState(full)
+	hasCluster := m.configuration != nil || m.seeker.restored != nil
+	m.updateReadOnlyState(input.Full || m.lowDisk && !hasCluster)
 }
 
 // updateReadOnlyState makes this node read-only while its disk is full or hangs. A change triggers a heartbeat at once.

@@ -146,8 +146,7 @@ func (r *memberReplacer) isShortOfSpace(member int) bool {
 	if member == r.self {
 		return r.memory != MemoryFree
 	}
-	lacksMemory := r.monitor != nil && r.monitor.IsShortOfMemory(member)
-	return r.detector.Up(member) && (lacksMemory || r.peers[member].diskFull || r.hasLowDisk(member))
+	return r.detector.Up(member) && (r.monitor.IsShortOfMemory(member) || r.peers[member].diskFull || r.hasLowDisk(member))
 }
 
 // isEnabled reports whether this node lets the cluster change its members by itself.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/consensus"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -17,9 +16,7 @@ import (
 // been replaced never returns, so a node replaces one only if the shard is known to keep its commands without it (§12).
 
 // checksVolumes reports whether this node must allow for a data directory that is missing or outdated.
-func (c *Config) checksVolumes() bool {
-	return !c.Volatile && c.MaxRelease.Enables(release.VolumeChecks)
-}
+func (c *Config) checksVolumes() bool { return !c.Volatile }
 
 // acceptsLossOf reports whether the data of an incarnation may be given up, even if it is the only copy.
 func (c *Config) acceptsLossOf(incarnation view.IncarnationID) bool {

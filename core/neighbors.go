@@ -3,7 +3,6 @@ package core
 import (
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -13,7 +12,7 @@ import (
 
 // isSparse reports whether the cluster is too large for heartbeats between all members.
 func (pl *placement) isSparse() bool {
-	return len(pl.others) >= pl.config.Limits.FullMesh && pl.configuration.Enables(release.SparseHeartbeats)
+	return len(pl.others) >= pl.config.Limits.FullMesh
 }
 
 // isDistant reports whether this node and another member send each other no regular heartbeats.
@@ -30,7 +29,7 @@ func (pl *placement) isDistant(member int) bool {
 // needsWatching reports whether a distant member responds, but should be avoided or has a bad link to this node. The
 // two then exchange heartbeats like neighbors.
 func (pl *placement) needsWatching(member int) bool {
-	if pl.monitor == nil || !pl.monitor.IsInContact(member) {
+	if !pl.monitor.IsInContact(member) {
 		return false
 	}
 	in, out := pl.monitor.Link(member)

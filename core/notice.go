@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/internal/antientropy"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -59,39 +58,23 @@ func (nx *noticeExchange) announceShutdown() {
 // clock. The notice carries the local wall clock uncorrected, since the receiver counts each member's own clock.
 func (nx *noticeExchange) sendNotice(member int, peerTime wire.Stamp, wantReply bool) {
 	notice := &wire.Notice{
-		Wall:     uint64(max(0, nx.clocks.localMillis())),
-		Stamp:    nx.currentClockStamp(),
-		Sent:     peerTime,
-		Asked:    wantReply,
-		Stopping: nx.stopping,
-		Parted:   nx.peers[member].stopping && !nx.needsStoppingMember(member),
-		Serial:   nx.nextSerial(),
-		SeenBoot: nx.peers[member].boot,
-	}
-	if nx.configuration.Enables(release.SeenForwards) {
-		notice.SeenForward = nx.dedup.highestAccepted(nx.incarnationOf(member))
+		Wall:        uint64(max(0, nx.clocks.localMillis())),
+		Stamp:       nx.currentClockStamp(),
+		Sent:        peerTime,
+		Asked:       wantReply,
+		Stopping:    nx.stopping,
+		Parted:      nx.peers[member].stopping && !nx.needsStoppingMember(member),
+		Serial:      nx.nextSerial(),
+		SeenBoot:    nx.peers[member].boot,
+		SeenForward: nx.dedup.highestAccepted(nx.incarnationOf(member)),
 	}
 	nx.sendToMember(member, 0, notice)
-}
-
-// looksOutdated reports whether n, a notice without a serial, would wrongly begin or end a shutdown. That is assumed if
-// it comes from another process than the last notice, and was sent before the last such change. The send time is the
-// time of this node that n echoes or, if it echoes none, its wall clock.
-func (nx *noticeExchange) looksOutdated(p *peerState, n *wire.Notice) bool {
-	switch {
-	case p.boot != 0 || n.Stopping == p.stopping || p.latest == 0 || !clocksDisagree(p.latest.Since(n.Stamp), 0):
-		return false
-	case n.Sent == 0:
-		return n.Wall < p.latestWall
-	default:
-		return !nx.isEchoedTimeAtOrAfter(n.Sent, p.stopsAt)
-	}
 }
 
 // mayPrecedeShutdown reports whether n would end the shutdown of a peer, but may have been sent before it. A higher boot
 // number does not rule that out, because the clock of an earlier process may have been ahead.
 func (nx *noticeExchange) mayPrecedeShutdown(p *peerState, n *wire.Notice) bool {
-	return p.boot != 0 && p.stopping && !n.Stopping && !nx.isEchoedTimeAtOrAfter(n.Sent, p.stopsAt)
+	return p.stopping && !n.Stopping && !nx.isEchoedTimeAtOrAfter(n.Sent, p.stopsAt)
 }
 
 // requestProofOfRestart responds to n, which may precede the shutdown of its sender. An echo of n's stamp would show a
@@ -119,19 +102,9 @@ func (nx *noticeExchange) receiveNotice(from int, n *wire.Notice, times wire.Tim
 		nx.requestProofOfRestart(from, n)
 		return
 	}
-	if nx.looksOutdated(p, n) {
-		// The message looks old, but perhaps only because the sender's estimate of this node's clock is wrong. Request
-		// its time: the response echoes this node's clock reading exactly.
-		if p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval) {
-			nx.sendNotice(from, n.Stamp, true)
-		}
-		return
-	}
 	wasStopping := p.isCurrentBootStopping()
 	overtaken := !p.applyNotice(n, nx.mono, nx.wasSentAfterShutdownBegan(n.Sent))
-	if nx.monitor != nil {
-		nx.monitor.SetStopping(from, p.stopping)
-	}
+	nx.monitor.SetStopping(from, p.stopping)
 	if p.stopping && !wasStopping {
 		nx.raft.ExpectShutdown(consensus.ID(nx.incarnationOf(from)))
 	}
@@ -168,9 +141,8 @@ func (nx *noticeExchange) checkBootNumber(from int, s wire.Serial) bool {
 	p := &nx.peers[from]
 	if s.Boot > p.boot {
 		nx.passes.RestartWith(from) // it may have come back with an older disk
-		if p.beginBoot(s.Boot); nx.monitor != nil {
-			nx.monitor.Restarted(nx.mono, from)
-		}
+		p.beginBoot(s.Boot)
+		nx.monitor.Restarted(nx.mono, from)
 	} else if s.Boot < p.boot && p.allowTimeRequest(nx.mono, nx.config.HeartbeatInterval) {
 		nx.sendNotice(from, 0, false)
 	}

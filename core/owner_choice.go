@@ -5,7 +5,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/internal/shardlog"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -37,7 +36,7 @@ func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
 				full = member
 			}
 		case owner < 0 || tries == 0 && pl.isWorseThan(owner, member),
-			tries > 0 && pl.configuration.Enables(release.ForwardRetries) && pl.incarnationOf(owner) == c.lastForwardTarget():
+			tries > 0 && pl.incarnationOf(owner) == c.lastForwardTarget():
 			owner = member
 		}
 	}

@@ -9,13 +9,11 @@ import (
 
 // peerNotices is the state of a peer's process and shutdown, according to its notices.
 type peerNotices struct {
-	boot          uint64        // its highest known boot number, or zero if it sends none
+	boot          uint64        // its highest known boot number, or zero
 	noticeCounter uint64        // of the newest notice from that boot
 	latest        wire.Stamp    // stamp of the last notice; zero if this boot has sent none
-	latestWall    uint64        // wall clock in the last notice
 	stopping      bool          // it is shutting down, and accepts no new requests
 	stopsAt       time.Duration // when a notice last began or ended a shutdown
-	unverified    bool          // heard from again after a shutdown, but has sent no notice since
 	ackedStop     bool          // it knows that this node is shutting down, and awaits no reply
 	knowsUs       bool          // it has accepted a notice from this process
 }
@@ -31,39 +29,26 @@ func (p *peerNotices) beginBoot(boot uint64) {
 func (p *peerNotices) isCurrentBootStopping() bool { return p.stopping && p.latest != 0 }
 
 // applyNotice records whether the peer is shutting down. It returns false if a newer notice has already arrived.
-// Notices without a serial are ordered by their stamps, if those are close enough to be from one process.
 // followsOwnStop is true if n was sent after this node's shutdown began.
 func (p *peerNotices) applyNotice(n *wire.Notice, now time.Duration, followsOwnStop bool) bool {
-	older := p.latest.Since(n.Stamp)
-	if n.Serial.Counter < p.noticeCounter || p.boot == 0 && p.latest != 0 && older > 0 && !clocksDisagree(older, 0) {
+	if n.Serial.Counter < p.noticeCounter {
 		return false
 	}
-	stopping := n.Stopping || older == 0 && p.stopping
+	stopping := n.Stopping || p.latest.Since(n.Stamp) == 0 && p.stopping
 	if stopping != p.stopping || stopping && !p.isCurrentBootStopping() {
 		p.stopping = stopping
 		p.stopsAt = now
 	}
 	p.noticeCounter = n.Serial.Counter
 	p.latest = n.Stamp
-	p.latestWall = n.Wall
-	p.unverified = false
 	p.ackedStop = n.Parted && (p.ackedStop || followsOwnStop)
 	return true
 }
 
 func (p *peerNotices) markKnowsUs() { p.knowsUs = true }
 
-// markReturned records that the peer is up again. Without boot numbers, a delayed message may have caused that.
-func (p *peerNotices) markReturned() {
-	p.unverified = p.stopping && p.boot == 0
-	p.ackedStop = false
-}
-
-// confirmRestart records that a peer which has returned after a shutdown is really running.
-func (p *peerNotices) confirmRestart() {
-	p.stopping = false
-	p.unverified = false
-}
+// markReturned records that the peer is up again.
+func (p *peerNotices) markReturned() { p.ackedStop = false }
 
 // peerJumpNotices tracks whether a peer knows of the last jump of the local clock. Until it does, its old reading may keep
 // up a majority of wrong clocks that have been corrected.

@@ -53,7 +53,6 @@ func (p *peerState) durableCoverage() causal.Coverage {
 // peerMembership holds the version of a peer's configuration, and its role in the logs.
 type peerMembership struct {
 	epoch          uint64         // highest epoch that it is known to have
-	behindSince    time.Duration  // since when its messages have had the same old epoch, although it was sent the configuration
 	configs        throttle       // configurations sent because it is behind
 	finals         throttle       // configurations sent by shareFinalsOfLogs
 	release        release.Number // the release announced since the last request; see upgrade.go
@@ -61,13 +60,8 @@ type peerMembership struct {
 	keepsVoteUntil time.Duration  // if it is leaving, the end of its wait for the promotion of another member
 }
 
-// observeEpoch records the epoch of a message. isExcused is true if the peer cannot be expected to have a later one.
-func (p *peerMembership) observeEpoch(epoch uint64, now time.Duration, isExcused bool) {
-	if epoch > p.epoch || isExcused {
-		p.behindSince = now
-	}
-	p.epoch = max(p.epoch, epoch)
-}
+// observeEpoch records the epoch of a message.
+func (p *peerMembership) observeEpoch(epoch uint64) { p.epoch = max(p.epoch, epoch) }
 
 func (p *peerMembership) setRelease(n release.Number) { p.release = n }
 

@@ -31,8 +31,7 @@ type placement struct {
 	otherHosts    []int              // others, with one member for each address except that of this node
 	peers         []peerState        // by member index
 	detector      *view.Detector
-	monitor       *health.Monitor // nil until all members run release 0.6.0
-	monitorEpoch  uint64          // the first epoch in which this process had a monitor
+	monitor       *health.Monitor // nil until this node belongs to a cluster
 	serial        wire.Serial     // this node's boot number, and the last counter that it used
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -23,7 +22,7 @@ func (m *Machine) Preview(change view.Change) view.Plan {
 
 // owesReplicaCount reports whether the cluster should adopt Config.ReplicaCount.
 func (l *configLog) owesReplicaCount() bool {
-	return l.config.ReplicaCount > 0 && l.configuration.ReplicaCount == 0 && l.configuration.Enables(release.ReplicaCounts)
+	return l.config.ReplicaCount > 0 && l.configuration.ReplicaCount == 0 && !l.configuration.AwaitsUpgrade()
 }
 
 func (l *configLog) declareReplicaCount() {
@@ -56,8 +55,8 @@ func isReconfiguration(change view.Change) bool {
 // obstacleToReconfiguration returns the reason why this cluster cannot execute wire.OpReconfigure for a change, or "".
 func (ad *adminHandler) obstacleToReconfiguration(change view.Change) string {
 	switch {
-	case !ad.configuration.Enables(release.ReplicaCounts):
-		return "this change needs release 0.7.0 on all members; finish the upgrade first"
+	case ad.configuration.AwaitsUpgrade():
+		return "the cluster has not finished its upgrade, which needs all members to be up"
 	case change.Kind == view.RemoveMembers && ad.configuration.ReplicaCount == 0 && !ad.raft.owesReplicaCount():
 		return "the cluster has no replica count; set one with kvnode shard replicas, or delete one member at a time from the view"
 	}

@@ -147,9 +147,6 @@ func (t *problemTracker) add(subject problemSubject, kind ProblemKind, patience 
 }
 
 func (t *problemTracker) findProblemsOfMembers() {
-	if t.monitor == nil {
-		return
-	}
 	for member := range t.configuration.Members {
 		if t.monitor.HasSlowDisk(member) {
 			address := t.addressOf(member)

@@ -10,7 +10,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -20,14 +19,8 @@ import (
 // quorum read of several keys therefore takes two rounds. If the second finds every key unchanged, all had their values
 // at the moment between the rounds (§22).
 
-const reasonReadsUpgrading = "Reads with a quorum begin when all members are up and run release 0.6.0 or later"
-
 // startQuorumRead starts a client's read with Request.Quorum.
 func (rt *callRouter) startQuorumRead(c *call) {
-	if !rt.configuration.Enables(release.QuorumReads) {
-		rt.responder.respond(c, callResult{status: wire.StatusTooOld, reason: reasonReadsUpgrading})
-		return
-	}
 	if c.op == wire.OpGet {
 		c.mode = apply.QuorumRead
 		rt.routeCall(c)
@@ -39,11 +32,7 @@ func (rt *callRouter) startQuorumRead(c *call) {
 		return
 	}
 	id := c.request
-	r := &quorumRead{placement: rt.placement, keys: q.Keys, prefix: q.Prefix, bytes: max(q.Limit, 1)}
-	if rt.configuration.Enables(release.QuorumPageRanges) {
-		r.after = q.After
-		r.end = q.End
-	}
+	r := &quorumRead{placement: rt.placement, keys: q.Keys, prefix: q.Prefix, after: q.After, end: q.End, bytes: max(q.Limit, 1)}
 	r.task = internalTask{
 		taskRunner: rt.tasks, seen: c.context.Clone(),
 		until: rt.mono + rt.config.ForwardTimeout, limit: rt.mono + rt.config.DependencyWait + 2*rt.config.ForwardTimeout,

@@ -49,9 +49,6 @@ func (pl *placement) lacksQuorum(id shard.ID) bool {
 // can do without such a voter. Otherwise it returns "". A voter accepts an entry only after all writes that the leader had,
 // even if the entry is a deletion. It can still confirm a barrier, and so serves reads.
 func (pl *placement) stalledVoterInQuorum(l *view.ShardLog) (address string) {
-	if pl.monitor == nil {
-		return ""
-	}
 	hasQuorum := pl.configuration.IsQuorum(l, func(voter int) bool {
 		member := pl.configuration.MemberOf(l.Voters[voter])
 		if member < 0 || !pl.isVoterAvailable(member) {

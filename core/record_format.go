@@ -20,24 +20,23 @@ const (
 	recordVersion         = 'v' // + key: the current version of a key
 	recordWatermark       = 'w' // the tombstone watermark
 	recordPromiseBound    = 'b' // no promise is later than this time; deleted before the next one
-	recordLeaseVote       = 'q' // a vote for the leader lease of release 0.4.0, which is ignored
 	recordShardLog        = 'h' // + log id: the term and vote; + log id + entry id: an entry that is not applied yet
 	recordQuarantine      = 'n' // the kind and the text of the problem for which the incarnation must not serve
 	recordImport          = 'i' // + number: a key to import from a backup; without a number: the count of imports
 )
 
-// The format numbers of the disk records. A release rejects records with a number that it does not know, so a node
-// persists the lowest number that suffices.
-const (
-	firstSchema     = 1
-	watermarkSchema = 2 // tombstones are dropped
-	expiringSchema  = 3 // keys expire
-	metadataSchema  = 5 // system keys or version metadata
-	shardLogSchema  = 6 // the configuration has shard logs
-	namesSchema     = 7 // the minimum release is 0.6.0, so slots may list the names of clients; or imports identify their backup
-	reachedSchema   = 8 // the minimum release is 0.7.0, so expiry times are independent of timestamps
-	newestSchema    = reachedSchema
-)
+// RecordFormat is the format number of the disk records. New accepts no other. Package httpnode migrates the records of
+// earlier releases before it starts a machine.
+const RecordFormat = 8
+
+// formatRecord returns the record that holds the format number.
+func formatRecord() Record {
+	return Record{Key: []byte{recordFormat}, Value: codec.AppendUint(nil, RecordFormat)}
+}
+
+func formatError(format uint64) error {
+	return fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, format, RecordFormat)
+}
 
 // isLogEntryRecord reports whether the record with the given key holds a shard log entry.
 func isLogEntryRecord(key []byte) bool {

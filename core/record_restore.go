@@ -79,9 +79,8 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	r := codec.NewReader(record.Value)
 	switch record.Key[0] {
 	case recordFormat:
-		m.restoreSchema(&r)
-		if m.schema < firstSchema || m.schema > newestSchema {
-			return fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, m.schema, newestSchema)
+		if format := r.Uint(); format != RecordFormat {
+			return formatError(format)
 		}
 	case recordIncarnation:
 		m.restoreIdentity(&r)
@@ -102,8 +101,6 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 		m.restorePromiseBound(&r)
 	case recordQuarantine:
 		m.restoreQuarantine(&r)
-	case recordLeaseVote:
-		r.Raw(r.Remaining())
 	case recordShardLog:
 		m.logs.Restore(&id, &r)
 	case recordCounters:

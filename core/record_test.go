@@ -12,7 +12,7 @@ import (
 
 // A disk with only a format number has lost its incarnation record. It counts neither as empty nor as a restore.
 func TestRecordsWithoutIncarnation(t *testing.T) {
-	records := []core.Record{{Key: []byte("a"), Value: []byte{1}}}
+	records := []core.Record{{Key: []byte("a"), Value: []byte{core.RecordFormat}}}
 	if _, err := core.New(core.Config{Address: "n1", View: []string{"n1"}}, records, 1); !errors.Is(err, core.ErrDamaged) {
 		t.Errorf("the node starts with %v", err)
 	}

@@ -269,7 +269,7 @@ func TestReplicaCountWaitsForTheUpgrade(t *testing.T) {
 			config.MaxRelease = release.V060
 		}
 	})
-	c.wantResponse(c.reconfigure("n1", removal("n4")), wire.StatusDeclined, "finish the upgrade")
+	c.wantResponse(c.reconfigure("n1", removal("n4")), wire.StatusDeclined, "has not finished its upgrade")
 	c.wantResponse(c.reconfigure("n1", view.Change{Kind: view.AddMembers}), wire.StatusInvalid, "")
 	c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:1")
 	c.nodes["n2"].config.MaxRelease = release.V070

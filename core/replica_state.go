@@ -8,7 +8,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/internal/loader"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
@@ -266,7 +265,7 @@ func (rs *replicaState) raisePromiseBound() {
 
 // savePromiseBound must be called whenever the hybrid clock is persisted.
 func (rs *replicaState) savePromiseBound() {
-	if p := &rs.promises; !p.made && !p.saved && rs.configuration.Enables(release.PromiseBounds) {
+	if p := &rs.promises; !p.made && !p.saved && rs.configuration != nil {
 		p.saved = true
 		rs.addRecord(recordPromiseBound, nil, codec.AppendUint(codec.AppendUint(codec.AppendUint(nil, uint64(p.upTo)), p.epoch), p.ownSeq))
 	}
@@ -279,9 +278,7 @@ func (rs *replicaState) deletePromiseBound() {
 
 // mergeVersion merges v into the local store, and persists the key's version if it changed.
 func (rs *replicaState) mergeVersion(v *store.Version, position Position) {
-	if !rs.expiresByTimestamps() { // a reader of v must not find a key that its writer has seen expire
-		rs.reached = max(rs.reached, v.Context.Reached())
-	}
+	rs.reached = max(rs.reached, v.Context.Reached()) // a reader of v must not find a key that its writer has seen expire
 	switch rs.store.PutIfNewer(v, uint64(position)) {
 	case store.Stored:
 		rs.persistVersion(v)

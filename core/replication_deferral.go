@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -33,7 +32,7 @@ type deferral struct {
 // sendDeferrals renews this node's deferrals. It names only slots in which a writer's stream is stalled, so that a
 // transfer of other writes does not delay the stream.
 func (sr *streamReceiver) sendDeferrals() {
-	if !sr.configuration.Enables(release.ReplicationDeferral) || sr.transfers.receiver.IsIdle() {
+	if sr.transfers.receiver.IsIdle() {
 		return
 	}
 	later := sr.transfers.receiver.NotDueWithin(deferralLead*sr.config.HeartbeatInterval, sr.mono, sr.store.Applied())

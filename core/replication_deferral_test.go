@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -73,13 +72,6 @@ func TestDeferralsShortenACatchUp(t *testing.T) {
 	took := u.run(time.Minute)
 	if want := catchUpOutage / 2 * 5 / 4; took > want {
 		t.Errorf("the catch-up took %v, want at most %v", took, want)
-	}
-}
-
-func TestDeferralsNeedTheRelease(t *testing.T) {
-	u := startCatchUp(newClusterOfRelease(t, release.V050))
-	if took := u.run(3 * time.Second); took < 3*time.Second || u.deferrals > 0 {
-		t.Errorf("n3 sent %d deferrals in %v, want none during a long transfer", u.deferrals, took)
 	}
 }
 

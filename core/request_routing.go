@@ -4,7 +4,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -158,10 +157,6 @@ func (rt *callRouter) importKey(id RequestID, s BackupEntry, isSample bool) *cal
 	}
 	if s.Deleted {
 		c.op = wire.OpDelete
-	}
-	if s.IsIdempotencyRecord() && !rt.configuration.Enables(release.BackupRecords) { // some members may not know its format
-		rt.responder.respond(c, callResult{status: wire.StatusAnswered})
-		return nil
 	}
 	rt.routeCall(c)
 	return rt.waiting.byRequestID[id]

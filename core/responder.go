@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -176,9 +175,6 @@ func (rp *responder) replyToForwardedCall(c *call, r callResult) {
 		Counter: c.counter, Status: r.status, Value: r.value, Clock: r.clock, Dot: r.dot, Count: r.count, Reason: r.reason, Have: r.have,
 		Expires: r.expires,
 	}
-	if r.overBudget {
-		reply.MarkOverBudget(rp.configuration)
-	}
 	if r.unreadable {
 		reply.MarkUnreadable()
 	}
@@ -190,7 +186,7 @@ func (rp *responder) replyToForwardedCall(c *call, r callResult) {
 		rp.mergeContexts(c, &r)
 		reply.Context = causal.Pack(rp.reply)
 	}
-	if c.op.Writes() && rp.configuration.Enables(release.ForwardRetries) {
+	if c.op.Writes() {
 		rp.dedup.keepReply(c, reply, r.after)
 	}
 	rp.sendReplyToForwarder(c, reply, r.after)

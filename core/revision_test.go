@@ -10,7 +10,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -153,26 +152,6 @@ func TestFingerprintCoversRevisionAndPrevious(t *testing.T) {
 			c.wantWriteStatus("n1", wire.Write{ID: "a", Changes: changeEach(keys, change)}, wire.StatusReused)
 		}
 	})
-}
-
-func TestRevisionsAndPreviousWaitForUpgrade(t *testing.T) {
-	c := newClusterOfRelease(t, release.V060)
-	keys := []string{"a"}
-	early := wire.Write{ID: "early", Changes: []wire.Change{{Key: "a", Action: wire.Put, Value: []byte("1")}}}
-	_, outcome := c.write(early)
-	check := c.writeTwice(keys, wire.Change{Action: wire.Check}, wire.StatusAnswered)
-	part, _ := wire.ReadPart(c.awaitResponse(c.startQuorumRead("n2", 100, "a")).Value)
-	listed, _ := part.Next()
-	if outcome.Effects[0].Revision != 0 || check.Revision != 0 || listed.Clock != 0 {
-		t.Errorf("got %+v, %+v and %+v; want no revisions, which release 0.6.0 cannot decode", outcome, check, listed)
-	}
-	for _, change := range []wire.Change{{Action: wire.Delete, Previous: true}, {Action: wire.Delete, Revision: 1}} {
-		c.wantWriteStatus("n1", wire.Write{Changes: changeEach(keys, change)}, wire.StatusTooOld)
-	}
-	clear(c.cut)
-	c.advance(5 * time.Second)
-	_, outcome = c.write(early) // its record is from before the upgrade
-	c.wantRevision(keys, outcome.Effects[0].Revision)
 }
 
 // A write that keeps an expiry time must not be restored with the revision of the write that has set it.

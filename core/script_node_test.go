@@ -7,17 +7,16 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// cluster nodes=N shards=S [relays] [unnumbered] [preferred=a,b] [LIMIT=VALUE …]: starts N nodes at once and lets
+// cluster nodes=N shards=S [relays] [preferred=a,b] [LIMIT=VALUE …]: starts N nodes at once and lets
 // them bootstrap; N may be 0. With relays, messages follow the routes that the nodes choose. Without it, they always
-// take the direct link, so that a cut or a hold cannot be bypassed. With unnumbered, messages arrive without boot
-// numbers, as from release 0.4.0. preferred lists the nodes of the region that should lead.
+// take the direct link, so that a cut or a hold cannot be bypassed. preferred lists the nodes of the region that
+// should lead.
 func (s *script) cmdCluster(d directive) {
 	s.reset(d.t, d.number("nodes"), d.number("shards"), d.limits())
 	s.splitsTransfers = d.number("chunk-bytes") != 0
-	s.unnumbered, s.relays = d.has("unnumbered"), d.has("relays")
+	s.relays = d.has("relays")
 	if len(s.names) == 0 {
 		return
 	}
@@ -247,16 +246,4 @@ func (s *script) cmdInsert(d directive) {
 		s.nodes[name].config.View = strings.Split(d.option("view"), ",")
 	}
 	s.cluster.boot(name, disk.log, disk.durable)
-}
-
-// removeSerial turns a message into the form that release 0.4.0 sends.
-func removeSerial(body wire.Body) {
-	switch b := body.(type) {
-	case *wire.Heartbeat:
-		b.Serial = wire.Serial{}
-	case *wire.Notice:
-		b.Serial, b.SeenBoot = wire.Serial{}, 0
-	case *wire.DurabilityReport:
-		b.Serial, b.InReplyTo = wire.Serial{}, wire.Serial{}
-	}
 }

@@ -74,12 +74,16 @@ func (r *logReplica) Voter(id view.IncarnationID) shardlog.Voter {
 	if member < 0 {
 		return shardlog.Voter{}
 	}
-	v := shardlog.Voter{Up: r.detector.Up(member), Available: r.isVoterAvailable(member), Rank: r.leaderRank(member), Preferred: r.isInLeaderRegion(member)}
-	if r.monitor != nil {
-		impairment, since := r.monitor.Impairment(member)
-		v.Impairment, v.SteadyFor, v.CutOff = impairment, r.mono-since, member == r.self && r.monitor.IsCutOff()
+	impairment, since := r.monitor.Impairment(member)
+	return shardlog.Voter{
+		Up:         r.detector.Up(member),
+		Available:  r.isVoterAvailable(member),
+		Rank:       r.leaderRank(member),
+		Preferred:  r.isInLeaderRegion(member),
+		Impairment: impairment,
+		SteadyFor:  r.mono - since,
+		CutOff:     member == r.self && r.monitor.IsCutOff(),
 	}
-	return v
 }
 
 func (r *logReplica) Send(to view.IncarnationID, after shardlog.Position, body wire.Body) {

@@ -52,9 +52,7 @@ func (fd *failureDetector) sendSparseHeartbeats() {
 			if fd.detector.MarkHeardFrom(i, fd.mono) {
 				fd.confirmer.requestScan()
 			}
-			if fd.monitor != nil {
-				fd.monitor.Presume(fd.mono, i)
-			}
+			fd.monitor.Presume(fd.mono, i)
 		case fd.detector.Up(i) || fd.isInRound(fd.self+at+d.turn, len(fd.others)):
 			fd.sendProbe(i, &wire.Ping{})
 		}
@@ -68,7 +66,7 @@ func (fd *failureDetector) sendSparseHeartbeats() {
 // node knows only the links of its neighbors, so the rest of the cluster may still connect the two. If the heartbeat
 // arrives, the neighbor responds by the same way.
 func (fd *failureDetector) searchPathTo(neighbor int, heartbeat *wire.Heartbeat) {
-	if fd.monitor == nil || fd.monitor.HasPath(neighbor) || fd.stopping || fd.incarnationOf(neighbor) == 0 {
+	if fd.monitor.HasPath(neighbor) || fd.stopping || fd.incarnationOf(neighbor) == 0 {
 		return
 	}
 	if relay := fd.others[(fd.self+fd.distant.turn)%len(fd.others)]; fd.isDistant(relay) && fd.isPeerAvailable(relay) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/internal/transfer"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -120,7 +119,7 @@ func (tm *transferManager) input() transfer.Input {
 		unsynced += tm.unsynced[i].bytes
 	}
 	return transfer.Input{
-		Now: tm.mono, Applied: tm.store.Applied(), Links: tm, CanSize: tm.configuration.Enables(release.SizedParts),
+		Now: tm.mono, Applied: tm.store.Applied(), Links: tm,
 		Busy: unsynced > tm.config.transferWindow(), UnsyncedBytes: unsynced, HasBudget: tm.config.hasStoreBudget(),
 		Fragmented: len(tm.store.Applied()) > tm.holdThreshold(),
 	}
@@ -128,7 +127,7 @@ func (tm *transferManager) input() transfer.Input {
 
 // IsLossy reports whether a member is up, but all ways to it lose messages.
 func (tm *transferManager) IsLossy(member int) bool {
-	return tm.monitor != nil && tm.detector.Up(member) && !tm.monitor.HasGoodPath(member)
+	return tm.detector.Up(member) && !tm.monitor.HasGoodPath(member)
 }
 
 // sendPull completes a pull and sends it. It names only the writes that are already durable here, so that it need not

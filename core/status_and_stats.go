@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
@@ -162,7 +163,6 @@ type Stats struct {
 	Restored     uint64        // keys of ToRestore that are durable at an owner
 	ToRestore    uint64        // keys to import from a backup; zero when all are done
 	RestoreError string        // why some of these keys have to be retried, or ""
-	Expiring     bool          // the format of this node's records allows keys with a TTL
 	LeadsShard   bool          // this node is the leader of its shard's log
 	ClockLead    time.Duration // how far the newest known write is ahead of this node's clock
 	ClockError   time.Duration // how far this node's clock is ahead of the members' time; negative if behind, zero if close
@@ -199,7 +199,6 @@ func (m *Machine) Stats() Stats {
 		WaitingBytes: m.waiting.parked.size + m.waiting.elsewhere.size + m.waiting.imports.size,
 		Outstanding:  len(m.waiting.forwarded),
 		Copying:      !m.transfers.receiver.IsIdle(),
-		Expiring:     m.schema >= expiringSchema,
 		Usage:        m.store.Usage(),
 		ClockDispute: m.clocks.dispute(),
 		ClockLead:    m.clocks.hybridClockLead(),
@@ -240,7 +239,7 @@ func (m *Machine) Stats() Stats {
 
 func (m *Machine) addLogStats(f *Stats) {
 	f.Progress = m.transfers.reshardStatus()
-	f.MinRelease = max(m.configuration.MinRelease, release.OldestPeer)
+	f.MinRelease = cmp.Or(m.configuration.MinRelease, release.Unrecorded)
 	status := m.raft.Status()
 	if leader := m.configuration.MemberOf(view.IncarnationID(status.Leader)); status.Leader != 0 && leader >= 0 {
 		f.Leader = m.addressOf(leader)

@@ -29,8 +29,6 @@ type StoredState struct {
 	WatermarkVector causal.Vector // the writes that all of them had
 
 	Entries map[causal.ReplicaID][]*wire.LogEntry // the unapplied entries of each shard log
-
-	schema uint64
 }
 
 // Add adds a record to s. If the record holds the version of a key, Add returns that version instead of keeping it.
@@ -46,9 +44,8 @@ func (s *StoredState) Add(record Record) (v *store.Version, err error) {
 	case kind == recordVersion:
 		v = new(store.ReadVersion(&r))
 	case kind == recordFormat:
-		s.schema = r.Uint()
-		if s.schema > newestSchema {
-			return nil, fmt.Errorf("%w: written in format %d, this release reads format %d", ErrRecords, s.schema, newestSchema)
+		if format := r.Uint(); format > RecordFormat { // an earlier format only lacks fields, such as Expired
+			return nil, formatError(format)
 		}
 	case kind == recordIncarnation:
 		s.Incarnation = view.IncarnationID(r.Fixed64())
@@ -60,9 +57,6 @@ func (s *StoredState) Add(record Record) (v *store.Version, err error) {
 		s.Complete = shard.ReadSet(&r)
 		s.Applied = causal.ReadCoverage(&r)
 		s.Expired = hlc.EndOf(readReached(&r))
-		if s.schema < reachedSchema {
-			s.Expired = s.Clock
-		}
 	case kind == recordWatermark:
 		w := causal.ReadContext(&r, nil)
 		s.Watermark = w.Clock

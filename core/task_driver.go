@@ -99,7 +99,7 @@ func (d *taskDriver) send(t *drivenTask, q *coordinator.Request) {
 		d.resume(t, id, coordinator.Result{
 			Status: r.status, Reason: r.reason, Value: r.value, Context: r.context, Merged: r.merged,
 			Dot: r.dot, Clock: r.clock, Expires: r.expires, Have: r.have, LateAt: r.lateAt,
-			OverBudget: r.overBudget, Unreadable: r.unreadable,
+			Unreadable: r.unreadable,
 		})
 	})
 	if q.IsWhole {

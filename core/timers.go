@@ -2,8 +2,6 @@ package core
 
 import (
 	"time"
-
-	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 // runDueTimers runs the timers that are due.
@@ -66,7 +64,7 @@ func (m *Machine) nextWakeTime() time.Duration {
 	if runsLog && m.raft.HasReady() { // a shard log has proposed its seal
 		next = now
 	}
-	if m.configuration.Enables(release.HealthReports) && !m.diskHangs {
+	if m.configuration != nil && !m.diskHangs {
 		next = min(next, m.disk.hangTimer(m.config.SuspectAfter))
 	}
 	next = min(next, m.announcer.healthTimer(), m.backgroundTimer(), m.tasks.timer())

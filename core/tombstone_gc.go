@@ -194,7 +194,6 @@ func (c *tombstoneCollector) raiseWatermark(to causal.Context) bool {
 	if to.Clock <= c.watermark.Clock || c.readOnly {
 		return false
 	}
-	c.requireSchema(watermarkSchema)
 	c.scratch = causal.AppendContext(c.scratch[:0], to)
 	c.addRecord(recordWatermark, nil, c.scratch)
 	c.setWatermark(to)

@@ -3,7 +3,6 @@ package core
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -46,9 +45,6 @@ func (c *tombstoneCollector) dropTombstoneBatch() {
 	}
 	before := len(c.out.Collected)
 	expired := hlc.EndOf(c.allReached)
-	if c.expiresByTimestamps() {
-		expired = c.dropBelow
-	}
 	limit := c.config.Limits.Tombstones
 	c.nextScanSlot, c.dropping = c.store.CollectTombstonesExpiredBy(expired, c.epoch, c.dropBelow, c.nextScanSlot, limit, c.dropTombstone)
 	if len(c.out.Collected) > before {
@@ -84,8 +80,7 @@ func (c *tombstoneCollector) dropTombstone(v *store.Version) {
 
 // mayMissDeletions reports whether the query for changes q could miss a deletion that this node has forgotten.
 func (c *tombstoneCollector) mayMissDeletions(q *wire.Listing) bool {
-	// The deletion log lacks records. A requester of release 0.6.0 may have received it before this part.
-	if q.Records || q.After != "" && !c.configuration.Enables(release.PagedDeletions) {
+	if q.Records { // the deletion log lacks records
 		return c.precedes(q.Since, new(c.boundOfDropped()))
 	}
 	return c.precedes(q.Since, &c.deletions.forgotten)
@@ -130,12 +125,8 @@ func (c *tombstoneCollector) noteFullTransfer() {
 	c.rescan = c.rescan || c.dropBelow != 0 // the source may have sent tombstones that can be dropped
 }
 
-// noteUnknownTombstones must be called when this node has got data from which tombstones may have been dropped, or its
-// records have changed to reachedSchema.
+// noteUnknownTombstones must be called when this node has got data from which tombstones may have been dropped.
 func (c *tombstoneCollector) noteUnknownTombstones() {
-	c.expiredUpTo = max(c.expiredUpTo, c.watermark.Clock)
-	if !c.expiresByTimestamps() {
-		c.expiredUpTo = min(c.expiredUpTo, hlc.EndOf(c.reached))
-	}
+	c.expiredUpTo = min(max(c.expiredUpTo, c.watermark.Clock), hlc.EndOf(c.reached))
 	c.deletions.reset(c.boundOfDropped())
 }

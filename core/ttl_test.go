@@ -6,26 +6,9 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
-
-// Release 0.5.0 cannot decode these changes.
-func TestTouchAndKeepTTLWaitForUpgrade(t *testing.T) {
-	c := newClusterOfRelease(t, release.V050)
-	keep := wire.Change{Key: "a", Action: wire.Put, Value: []byte("1"), KeepTTL: true}
-	touch := wire.Change{Key: "b", Action: wire.Touch, TTL: 60}
-	for _, want := range []wire.Status{wire.StatusTooOld, wire.StatusAnswered} {
-		for _, changes := range [][]wire.Change{{keep}, {touch}, {{Key: "c", Action: wire.Delete}, touch}} {
-			if status, _ := c.write(wire.Write{Changes: changes}); status != want {
-				t.Errorf("%+v got %v, want %v", changes, status, want)
-			}
-		}
-		clear(c.cut)
-		c.advance(5 * time.Second)
-	}
-}
 
 // TestExpiredKeysAreForgotten checks that expired keys leave nothing behind, even without further writes. One of the
 // two nodes is down while they expire, and removes them after its restart, 256 per step.

@@ -2,15 +2,14 @@ package core
 
 import (
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// A cluster uses the formats of a release only after the entry view.Upgrade has raised its minimum release: shard logs
-// need 0.5.0, and hidden.Sender needs 0.6.0. The leader of the configuration log proposes that entry once all members
-// run a later release than the minimum. Until then any member may be rolled back, so the leader requests the members'
-// releases on every heartbeat, and counts only the latest responses.
+// A cluster uses the new entries and formats of a release only after the entry view.Upgrade has raised its minimum
+// release. The leader of the configuration log proposes that entry once all members run a later release than the
+// minimum. Until then any member may be rolled back, so the leader requests the members' releases on every heartbeat,
+// and counts only the latest responses.
 
 // awaitsUpgrade reports whether this node leads the configuration log of a cluster that cannot use all formats yet.
 func (l *configLog) awaitsUpgrade() bool {
@@ -50,7 +49,7 @@ func (l *configLog) proposeUpgradeIfReady() {
 			return
 		}
 	}
-	if oldest <= max(l.configuration.MinRelease, release.OldestPeer) {
+	if oldest <= l.configuration.MinRelease {
 		return
 	}
 	entry := view.Upgrade{Release: oldest, Epoch: l.configuration.Epoch, Time: l.configuration.UpgradedAt}

@@ -2,7 +2,6 @@ package core_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -121,14 +120,9 @@ func (c *cluster) inherit(versions ...store.Version) {
 }
 
 func TestBootstrapWithVotesOfOldRelease(t *testing.T) {
-	c, vote := newClusterWithOldVotes(t, 0)
+	c, _ := newClusterWithOldVotes(t, 0)
 	for _, name := range c.names {
 		c.restart(name)
-	}
-	n1 := c.nodes["n1"].machine
-	c.step("n1", core.Input{Kind: core.InputMessage, Message: &wire.Message{From: vote.Founders[1].Life, To: n1.Incarnation(), Body: &wire.BootstrapVote{Founding: vote}}})
-	if reason := n1.NotServingReason(); !strings.Contains(reason, "n2 runs a release before 0.5.0") {
-		t.Errorf("n1 reports %q", reason)
 	}
 	clear(c.cut)
 	c.advance(2 * time.Second)
@@ -207,8 +201,8 @@ func TestUpgradeWaitsForAllMembers(t *testing.T) {
 	}
 }
 
-// An intent of release 0.4.0 is resolved by its decision, even if no quorum had confirmed that. It blocks no read
-// before the upgrade, and nothing stays open afterwards.
+// An intent of release 0.4.0 is resolved by its decision, even if no quorum had confirmed that. A read of an
+// unconfirmed commit waits for the upgrade, and nothing stays open afterwards.
 func TestInheritedTransactions(t *testing.T) {
 	attempt := inner.Attempt{Decision: inner.DecisionKey("x", inner.ID{1}), Time: 1, Nonce: 7}
 	intent := inner.Intent{Attempt: attempt, Writes: true, Next: store.Version{Key: "x", Value: []byte("1")}}
@@ -233,11 +227,14 @@ func TestInheritedTransactions(t *testing.T) {
 			seen := c.get("n1", "filler", "") // its token covers the intent
 			read := c.get("n2", "x", c.tokens[seen])
 			c.settle()
-			if got := c.replies[read].Status; got != test.want {
-				t.Errorf("x before the upgrade: %v, want %v", c.answer(read), test.want)
+			if _, isAnswered := c.replies[read]; isAnswered != (test.decision != &commit) {
+				t.Errorf("x before the upgrade: %v", c.answer(read))
 			}
 			clear(c.cut)
 			c.advance(20 * time.Second)
+			if got := c.replies[read].Status; got != test.want {
+				t.Errorf("the first read of x: %v, want %v", c.answer(read), test.want)
+			}
 			c.wantUpgraded(true)
 			recoveries := c.probes[core.ProbeJointRecovered]
 			c.advance(20 * time.Second)
@@ -272,62 +269,5 @@ func TestInheritedReceiptOutlivesTombstone(t *testing.T) {
 	c.advance(time.Second)
 	if outcome, _ := wire.ReadOutcome(c.replies[id].Value); !outcome.Repeated || c.nodes["n1"].machine.Lookup("x").Deleted {
 		t.Errorf("the retry was executed again: %+v", outcome)
-	}
-}
-
-// TestLeaderIsNamedOnlyAfterUpgrade checks that a node which may run release 0.5.0 gets no message of a log in which it
-// does not vote.
-func TestLeaderIsNamedOnlyAfterUpgrade(t *testing.T) {
-	for _, minRelease := range []release.Number{release.V050, release.V060} {
-		c := newCluster(t, 6, 2, nil)
-		c.bootstrapAtRelease(minRelease)
-		key := (&script{cluster: c}).key("a@1")
-		write := func(node string) {
-			c.do(node, core.Request{Op: wire.OpPut, Key: key, Value: []byte("1"), If: wire.Condition{Asked: true}})
-			c.advance(time.Second)
-		}
-		c.crash("n1") // so that n2 becomes the leader
-		c.advance(3 * time.Second)
-		write("n2")
-		c.restart("n1")
-		c.advance(3 * time.Second)
-		write("n2")
-		var isRelayed, isNamed bool
-		c.hooks.delivered = func(e envelope, _ *wire.Message, _ bool) {
-			isRelayed = isRelayed || e.link() == "n1->n2" && e.kind == "forward"
-			isNamed = isNamed || e.link() == "n1->n4" && e.kind == "ack"
-		}
-		if write("n4"); !isRelayed || isNamed != (minRelease == release.V060) {
-			t.Errorf("with the minimum release %v, n1 relays the command: %t, and names the leader: %t", minRelease, isRelayed, isNamed)
-		}
-	}
-}
-
-// TestRangeOfPageIsSentOnlyAfterUpgrade checks that a leader which may run release 0.6.0 gets only the prefix of a strong
-// page. It could not decode the other bounds.
-func TestRangeOfPageIsSentOnlyAfterUpgrade(t *testing.T) {
-	for minRelease, want := range map[release.Number]store.Range{
-		release.V060: {Prefix: "p"},
-		release.V070: {Prefix: "p", After: "p1", End: "p9"},
-	} {
-		c := newClusterOfRelease(t, minRelease)
-		c.do("n1", core.Request{Op: wire.OpPut, Key: "p5", Value: []byte("1"), If: wire.Condition{Asked: true}})
-		c.advance(time.Second)
-		var got []store.Range
-		c.hooks.delivered = func(_ envelope, m *wire.Message, _ bool) {
-			if forward, ok := m.Body.(*wire.Forward); ok {
-				step, err := inner.ReadStep(forward.Value)
-				if err != nil {
-					t.Fatal(err)
-				}
-				got = append(got, step.Query.Range())
-			}
-		}
-		page := wire.Listing{Limit: 1 << 20, Prefix: "p", After: "p1", End: "p9"}
-		c.do("n2", core.Request{Op: wire.OpList, Quorum: true, Value: wire.AppendListing(nil, &page)})
-		c.advance(time.Second)
-		if !slices.Equal(got, []store.Range{want}) {
-			t.Errorf("with the minimum release %v, the leader gets the ranges %+v, want %+v", minRelease, got, want)
-		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/internal/antientropy"
 	"github.com/sequitur-kv/sequitur/core/internal/transfer"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -63,7 +62,7 @@ func newVerifier(e *nodeEnv) *antientropy.Verifier {
 // longer a member. The passes are urgent after a restart, and if an incarnation has ended, as after a loss of data.
 func (v *replicaVerifier) beginEpoch(old *view.Configuration) {
 	var siblings []antientropy.Sibling
-	if v.serving != nil && v.configuration.Enables(release.AntiEntropy) {
+	if v.configuration != nil && v.serving != nil {
 		for i := range v.sources {
 			if slots := v.sources[i].serves.Intersect(&v.serving.Slots); !slots.IsEmpty() {
 				siblings = append(siblings, antientropy.Sibling{Member: v.sources[i].member, Slots: slots})
@@ -187,8 +186,6 @@ func (v *replicaVerifier) status() Verification {
 	case v.configuration == nil:
 		s.Obstacle = "it belongs to no cluster"
 		return s
-	case !v.configuration.Enables(release.AntiEntropy):
-		s.Obstacle = "not all members run release 0.6.0 or later"
 	case v.serving == nil && v.configuration.Members[v.self].Shard != 0:
 		s.Obstacle = "it is still copying its shard"
 	case v.diskHangs:

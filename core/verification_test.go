@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -241,20 +240,18 @@ func TestRepairRestartsWatchers(t *testing.T) {
 	}
 }
 
-func TestVerificationIsPeriodicAndNeedsTheUpgrade(t *testing.T) {
-	for formats, want := range map[release.Number]uint64{release.V050: 0, release.V060: 3} {
-		c := newCluster(t, 2, 1, func(c *core.Config) { c.MaxRelease, c.Limits.VerifyPeriod = formats, 10*time.Second })
-		c.advance(5 * time.Second)
-		requests := uint64(0)
-		c.hooks.sent = func(m *wire.Message) {
-			if _, ok := m.Body.(*wire.Checksums); ok {
-				requests++
-			}
+func TestVerificationIsPeriodic(t *testing.T) {
+	c := newCluster(t, 2, 1, func(c *core.Config) { c.Limits.VerifyPeriod = 10 * time.Second })
+	c.advance(5 * time.Second)
+	requests := uint64(0)
+	c.hooks.sent = func(m *wire.Message) {
+		if _, ok := m.Body.(*wire.Checksums); ok {
+			requests++
 		}
-		c.advance(30 * time.Second)
-		if v := c.nodes["n1"].machine.Verification(); requests != 2*want || (v.Obstacle == "") != (want > 0) {
-			t.Errorf("with the formats of %v, the nodes sent %d requests, want %d; the state is %+v", formats, requests, 2*want, v)
-		}
+	}
+	c.advance(30 * time.Second)
+	if v := c.nodes["n1"].machine.Verification(); requests != 6 || v.Obstacle != "" {
+		t.Errorf("the nodes sent %d requests, want 6; the state is %+v", requests, v)
 	}
 }
 

@@ -25,12 +25,7 @@ func (l *keyLister) respondWithChanges(c *call, q *wire.Listing) {
 		l.responder.respond(c, callResult{status: wire.StatusUncovered})
 		return
 	}
-	// The time in the watch query may come from a clock that has since been set back. New writes can then have earlier
-	// timestamps, so that time must not make them count as expired.
-	now := l.expiry.nowFor(&c.context)
-	if l.expiresByTimestamps() {
-		now = max(now, min(since.Expired, l.clock.Highest()))
-	}
+	now := l.expiry.nowFor(&c.context) // not since.Expired, which may come from a clock that has been set back
 	scale := l.scaleOfChanges(c, q)
 	a := watchResponseBuilder{
 		limit:         scale * l.config.ChunkBytes,

@@ -1,10 +1,8 @@
 package core
 
 import (
-	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -25,15 +23,6 @@ func (ch *writeCoordinator) startWrite(c *call) {
 	write, err := wire.ReadWrite(c.value)
 	if problem := apply.InvalidWriteReason(&write, err); problem != "" {
 		ch.responder.respond(c, callResult{status: wire.StatusInvalid, reason: problem})
-		return
-	}
-	if reason := apply.MissingFeatureReason(ch.configuration, write.Changes); reason != "" {
-		ch.responder.respond(c, callResult{status: wire.StatusTooOld, reason: reason + nothingWritten})
-		return
-	}
-	if !ch.configuration.Enables(release.RecordDeadlines) && (write.Deadline != 0 || hidden.StreamCallOf(write.ID).End != 0) {
-		reason := "Deadlines require that all members run release 0.7.0 or later"
-		ch.responder.respond(c, callResult{status: wire.StatusLate, reason: reason})
 		return
 	}
 	if len(ch.running) >= ch.config.MaxWaiting {

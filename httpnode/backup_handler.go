@@ -100,7 +100,7 @@ func (b *backupHandler) backupHeader(position core.Position) backup.Header {
 	s := b.node.engine.snapshotStats()
 	header := backup.Header{
 		Address: b.node.Address(), Epoch: s.epoch, Position: uint64(position), Time: time.Now().UTC().Truncate(time.Millisecond),
-		Expected: s.Keys + s.Tombstones + s.ToRestore - s.Restored, Expiring: s.Expiring,
+		Expected: s.Keys + s.Tombstones + s.ToRestore - s.Restored, Expiring: true,
 	}
 	if s.cluster != 0 {
 		header.Cluster = fmt.Sprintf("%016x", uint64(s.cluster))

@@ -13,7 +13,6 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 	"github.com/sequitur-kv/sequitur/internal/base/bytesvalue"
 )
@@ -33,16 +32,10 @@ func (k *keyHandler) forBytes(handle httprouter.Handle) httprouter.Handle {
 	return func(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
 		if loadsScript(r) {
 			writeError(w, r, http.StatusForbidden, "A stored value cannot be loaded as a script or a worker")
-		} else if k.requireFeature(w, r, release.Bytes, bytesPathPrefix) {
-			handle(w, r, params)
+			return
 		}
+		handle(w, r, params)
 	}
-}
-
-// checkTextSize reports whether all members accept values that fit, and have this much JSON text. If not, it writes the
-// error response.
-func (k *keyHandler) checkTextSize(w http.ResponseWriter, r *http.Request, size int) bool {
-	return size <= k.maxValueSize || k.requireFeature(w, r, release.Bytes, "Counting bytes without their encoding")
 }
 
 // loadsScript reports whether a browser would execute the response in the page that requests it, where the response's

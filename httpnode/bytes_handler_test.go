@@ -7,9 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/base/bytesvalue"
 )
@@ -115,21 +112,5 @@ func TestStoredContentCannotRun(t *testing.T) {
 	wantStatusAndText(t, do(h, "GET", bytesX, "", "Service-Worker", "script"), 403, "script")
 	if policy := strings.Replace(loadFrontPage().policy, "connect-src 'self'", "", 1); strings.Contains(policy, "'self'") {
 		t.Errorf("the node's page may load stored content: %s", policy)
-	}
-}
-
-func TestBytesAndDirectoriesNeedRelease(t *testing.T) {
-	var requests []core.Request
-	m := respondingMachine(core.Response{Status: wire.StatusCreated}, &requests)
-	m.configuration = bootstrapConfig(1, testAddress)
-	m.configuration.MinRelease = release.V060
-	h := fakeNode(t, m, Config{}).Handler()
-	wantStatusAndText(t, do(h, "PUT", bytesX, "a"), 503, `"needs":"release"`)
-	wantStatusAndText(t, do(h, "GET", listingPath+"?delimiter=/", ""), 503, "release 0.7.0")
-	largest, _ := bytesvalue.Encode(make([]byte, DefaultMaxValueSize), "")
-	wantStatusAndText(t, do(h, "PUT", keyX, `{"value":`+string(largest)+`}`), 503, `"needs":"release"`)
-	wantStatusAndText(t, do(h, "POST", listingPath, `{"changes":[{"key":"x","value":`+string(largest)+`}]}`), 503, `"needs":"release"`)
-	if len(requests) > 0 {
-		t.Errorf("the machine got %d requests", len(requests))
 	}
 }

@@ -55,6 +55,7 @@ type engine struct {
 
 	position      core.Position // log position that the machine's state has reached
 	durable       core.Position // position up to which the log is durable
+	migrated      []core.Record // the records that the migration has changed, until the first Append stores them
 	syncRequested core.Position // position up to which a prompt sync has been requested
 	replies       outbox.Queue[core.Position, core.Response]
 	sends         outbox.Queue[core.Position, core.OutgoingMessage]

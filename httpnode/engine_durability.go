@@ -17,7 +17,12 @@ func (e *engine) appendRecords(cause *wire.Message, out *core.Output) core.Posit
 	} else {
 		e.syncRequested = out.Position
 	}
-	return e.log.Append(out.Forget, out.Records, out.Position)
+	records := out.Records
+	if e.migrated != nil && !out.Forget {
+		records = append(e.migrated, records...)
+	}
+	e.migrated = nil
+	return e.log.Append(out.Forget, records, out.Position)
 }
 
 // canPostponeSync reports whether message is a replication batch, or lets the leader of a shard's log apply entries

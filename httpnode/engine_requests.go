@@ -116,7 +116,7 @@ func (e *engine) deliverResponse(response *core.Response) {
 		response = e.responseAfterRemoval(c)
 	}
 	c.setResponse(response)
-	c.revision = e.revisionOf(response)
+	c.revision = revisionOf(response)
 	if c.wantsLeader && response.Status.RevealsState() {
 		c.leader = e.leaderHint()
 	}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -78,18 +77,6 @@ func writeUnmetRequirementError(w http.ResponseWriter, r *http.Request, needs st
 		body = appendJSONString(append(body, `,"shard-id":`...), response.Shard.String())
 	}
 	writeJSON(w, http.StatusServiceUnavailable, append(body, '}'))
-}
-
-// requireFeature reports whether a request may use a feature, which its client knows by the given name. If not, it writes
-// the error response. A node without a configuration has another reason to reject the request.
-func (a *clientAPI) requireFeature(w http.ResponseWriter, r *http.Request, feature release.Feature, name string) bool {
-	c := a.engine.currentConfiguration()
-	if c == nil || c.Enables(feature) {
-		return true
-	}
-	reason := name + " requires that all members run release " + feature.Since().String() + " or later"
-	writeUnmetRequirementError(w, r, "release", &core.Response{Reason: reason})
-	return false
 }
 
 const unknownOutcomeMessage = "Outcome unknown: the write may have taken effect"

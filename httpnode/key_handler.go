@@ -176,7 +176,7 @@ func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req
 	case !k.valuesFit(len(request.Value), func() int { return bytesvalue.Size(request.Value) }):
 		writeError(w, r, http.StatusRequestEntityTooLarge, k.explainTooLarge(request.Value))
 	default:
-		return k.checkTextSize(w, r, len(request.Value))
+		return true
 	}
 	return false
 }

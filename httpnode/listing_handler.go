@@ -14,7 +14,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/page"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
@@ -236,18 +235,8 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQuery, texts string, session *cookieSession) {
 	q.quorum = q.quorum || h.engine.requireQuorum
 	q.fields.tag = prefersTags(r)
-	q.fields.revision = prefersRevisions(r) && h.engine.currentConfiguration().Enables(release.Revisions)
-	if c := h.engine.currentConfiguration(); (q.End != "" || q.Reverse) && c != nil && !c.Enables(release.RangeListings) {
-		writeUnmetRequirementError(w, r, "release", &core.Response{Reason: "end and reverse require that all members run release 0.6.0 or later"})
-		return
-	}
-	if q.Delimiter != "" && !h.requireFeature(w, r, release.DirectoryListings, "delimiter") {
-		return
-	}
+	q.fields.revision = prefersRevisions(r)
 	q.Partial = q.Partial && !q.quorum
-	if q.Partial && !h.requireFeature(w, r, release.PartialListings, "partial") {
-		return
-	}
 	if q.Keys == nil {
 		leave, ok := h.busy.tryAcquire(r)
 		if !ok {

@@ -19,6 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
+	"github.com/sequitur-kv/sequitur/internal/migrate"
 )
 
 // Node is one member of a cluster. Create one with New.
@@ -121,6 +122,7 @@ func (n *Node) bootMachine() error {
 	if err != nil {
 		return fmt.Errorf("httpnode: cannot load the stored data: %w", err)
 	}
+	n.engine.migrated = migrate.Records(records, begin.UnixMilli())
 	if err = n.startRecording(records, position); err != nil {
 		return err
 	}
@@ -129,6 +131,7 @@ func (n *Node) bootMachine() error {
 	if log, ok := n.config.Log.(ReplaceableLog); ok && errors.Is(err, core.ErrDamaged) {
 		if err = log.Replace(err); err == nil {
 			position = 0
+			n.engine.migrated = nil
 			n.engine.stopRecording()
 			if err = n.startRecording(nil, 0); err != nil {
 				return err

@@ -8,6 +8,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
@@ -54,7 +55,7 @@ func (e *engine) updatePeers() {
 		members[i] = configuration.Members[i].Address
 	}
 	e.setPeers(members)
-	e.setMinRelease(configuration.MinRelease)
+	e.setMinRelease(oldestPeerIn(configuration))
 	e.checkPlacement(configuration)
 }
 
@@ -89,6 +90,15 @@ func (e *engine) haltAsClone(peer string) {
 	defer e.mu.Unlock()
 	e.halt(fmt.Errorf("httpnode: this node is a clone: %s reaches another process at %s, which has a copy of the same data directory. "+
 		"To add a node, give it its own address and an empty directory", peer, e.address))
+}
+
+// oldestPeerIn returns the oldest release that a member of c may run. Release 0.7.0 acts like an earlier one until the
+// cluster is upgraded, so it cannot be a peer before that.
+func oldestPeerIn(c *view.Configuration) release.Number {
+	if c.AwaitsUpgrade() {
+		return release.Current
+	}
+	return c.MinRelease
 }
 
 // memberSoftwareVersion returns the software version that a cluster member runs: the release number, "earlier" for a

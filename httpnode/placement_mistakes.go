@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -58,9 +57,9 @@ func (p *placementMonitor) update(c *view.Configuration) {
 func (p *placementMonitor) close() { p.update(nil) }
 
 // locatedMembers returns the members that are not leaving. It returns nil if c may omit a location, because a member is
-// still joining, this node has just been moved, or the members may run a release without locations.
+// still joining, this node has just been moved, or the cluster has yet to finish its upgrade.
 func (p *placementMonitor) locatedMembers(c *view.Configuration) (members []locatedMember) {
-	if !c.Enables(release.Locations) {
+	if c.AwaitsUpgrade() {
 		return nil
 	}
 	for i := range c.Members {

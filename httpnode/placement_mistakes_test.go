@@ -22,7 +22,7 @@ func locatedConfig(locations string) *view.Configuration {
 		f.Founders = append(f.Founders, view.InitialMember{Address: fmt.Sprint("n", i+1), Life: view.IncarnationID(i + 1), Location: view.Location{Region: region, Zone: zone}})
 	}
 	c := view.InitialConfiguration(f)
-	c.MinRelease = release.V050
+	c.MinRelease = release.Formats
 	return c
 }
 

@@ -134,9 +134,6 @@ func (k *keyHandler) validateAndCopyChanges(
 	}
 	switch {
 	case k.valuesFit(size, func() int { return decodedSize(drafts) }):
-		if !k.checkTextSize(w, r, size) {
-			return false
-		}
 		for i := range drafts {
 			if !drafts[i].copyValues(max(k.maxSetSize, maxSetBytes)) {
 				req.oversized = &req.Changes[i]

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
@@ -64,7 +63,7 @@ func (s *statsSnapshot) spaceProblems(address string, copied shard.ID) (problems
 
 // acceptsOnlyDeletions reports whether the disk is full, but the node is not read-only.
 func (s *statsSnapshot) acceptsOnlyDeletions() bool {
-	return s.space.isFull() && s.space.level < diskExhausted && s.MinRelease.Enables(release.LowDiskDeletions)
+	return s.space.isFull() && s.space.level < diskExhausted && s.cluster != 0
 }
 
 // problemsOf returns the problems that m observes.

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
@@ -100,18 +99,6 @@ func TestNextLinksOfRanges(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s lists %q, want %q", first, got, want)
-		}
-	}
-}
-
-// Release 0.5.0 cannot decode a query for a range.
-func TestRangesWaitForUpgrade(t *testing.T) {
-	m := listingMachine(nil, nil)
-	m.configuration.MinRelease = release.V050
-	h := fakeNode(t, m, Config{}).Handler()
-	for _, query := range []string{"?end=a", "?reverse=true"} {
-		if w := do(h, "GET", listingPath+query, ""); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), `"needs":"release"`) {
-			t.Errorf("%s: %d %s", query, w.Code, w.Body)
 		}
 	}
 }

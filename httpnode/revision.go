@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 )
@@ -49,10 +48,10 @@ func appendRevisionField(buf []byte, revision hlc.Time) []byte {
 // prefersRevisions reports whether r has the header "Prefer: revisions".
 func prefersRevisions(r *http.Request) bool { return prefers(r, "revisions") }
 
-// revisionOf returns the revision that a GET, PUT or DELETE has found or written, or zero. The caller holds the mutex.
-func (e *engine) revisionOf(response *core.Response) hlc.Time {
+// revisionOf returns the revision that a GET, PUT or DELETE has found or written, or zero.
+func revisionOf(response *core.Response) hlc.Time {
 	isMissing := response.Status == wire.StatusNotFound || response.Status == wire.StatusUnmet && len(response.Value) == 0
-	if isMissing || !response.Status.RevealsState() || !e.machine.Configuration().Enables(release.Revisions) {
+	if isMissing || !response.Status.RevealsState() {
 		return 0
 	}
 	return response.Clock

@@ -7,26 +7,21 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
 func TestRevisionHeader(t *testing.T) {
 	for _, test := range []struct {
-		minRelease release.Number
-		status     wire.Status
-		want       string
+		status wire.Status
+		want   string
 	}{
-		{release.V070, wire.StatusDeleted, "00000000000000001230"},
-		{release.V070, wire.StatusNotFound, ""}, // the timestamp is that of a tombstone
-		{release.V070, wire.StatusUnmet, ""},
-		{release.V060, wire.StatusDeleted, ""},
+		{wire.StatusDeleted, "00000000000000001230"},
+		{wire.StatusNotFound, ""}, // the timestamp is that of a tombstone
+		{wire.StatusUnmet, ""},
 	} {
 		m := respondingMachine(core.Response{Status: test.status, Clock: 1230}, new([]core.Request))
-		m.configuration = &view.Configuration{MinRelease: test.minRelease}
 		if got := do(fakeNode(t, m, Config{}).Handler(), "DELETE", keyX, "").Header().Get(revisionHeader); got != test.want {
-			t.Errorf("%v at release %v has the revision %q, want %q", test.status, test.minRelease, got, test.want)
+			t.Errorf("%v has the revision %q, want %q", test.status, got, test.want)
 		}
 	}
 }

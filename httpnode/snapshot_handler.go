@@ -11,7 +11,6 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
@@ -72,7 +71,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 		Scope: backup.ScopeCluster, Cluster: fmt.Sprintf("%016x", uint64(c.Cluster)), Address: h.node.Address(), Epoch: c.Epoch,
 		Time: stats.clusterTime().Truncate(time.Millisecond), Expiring: true,
 		// A record does not name its key, so it needs the permission to read all of them.
-		WithRecords: prefix == "" && c.Enables(release.BackupRecords) && prefers(r, backup.PreferRecords),
+		WithRecords: prefix == "" && prefers(r, backup.PreferRecords),
 	}
 	keys := stats.Keys * uint64(len(c.Shards))
 	if prefix == "" { // a client that may read only a prefix must not learn the number of other keys

@@ -37,7 +37,6 @@ type watchQuery struct {
 	watch.Query
 
 	fields          entryFields
-	wantsRevisions  bool   // fields.revision is set once the cluster has revisions
 	heartbeatEvents bool   // send heartbeats as events; a browser's EventSource hides SSE comments
 	seen            string // the causal-metadata parameter
 	idPrefix        string // begins each event ID; see setKeys
@@ -51,7 +50,7 @@ func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
 	q.Values = true
 	q.Heartbeat = watchHeartbeat
 	q.fields.tag = prefersTags(r)
-	q.wantsRevisions = prefersRevisions(r)
+	q.fields.revision = prefersRevisions(r)
 	for name, texts := range given {
 		switch text := texts[0]; {
 		case name == "causal-metadata":
@@ -107,7 +106,7 @@ func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request, _ httpr
 	} else {
 		tokens, ok = h.readCausalMetadata(w, r, new(cookieSession), &requestOptions{op: wire.OpGet})
 	}
-	if !ok || q.Keys != nil && !h.admitWatchedKeys(w, r, q.Keys) {
+	if !ok || q.Keys != nil && !h.authorizeKeys(w, r, q.Keys) {
 		return
 	}
 	// Tokens of another cluster are ignored, because a browser would keep resending them and cannot react to an error.

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
@@ -70,12 +69,6 @@ func (q *watchQuery) setKeys(keys []string) (problem string) {
 	}
 	q.LastEventID = id
 	return ""
-}
-
-// admitWatchedKeys reports whether the client may watch the keys, and the cluster can. If not, it writes the error
-// response.
-func (h *listHandler) admitWatchedKeys(w http.ResponseWriter, r *http.Request, keys []string) bool {
-	return h.authorizeKeys(w, r, keys) && h.requireFeature(w, r, release.FilteredWatches, "A watch of named keys")
 }
 
 // memoryOfWatchedKeys returns the bytes that a stream must reserve for its keys.

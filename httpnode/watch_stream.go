@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 )
@@ -73,9 +72,6 @@ func (s *eventStream) reject(r *http.Request, reason string) {
 // Send sends e as one server-sent event. A heartbeat is only an SSE comment and the current event ID, unless the client
 // has requested events.
 func (s *eventStream) Send(e watch.Event) bool {
-	if s.wantsRevisions && !s.fields.revision { // a stream can outlast the upgrade
-		s.fields.revision = s.quorums.engine.currentConfiguration().Enables(release.Revisions)
-	}
 	buffer := getBuffer() // an idle stream holds none
 	defer putBuffer(buffer)
 	*buffer = s.appendEvent(*buffer, &e)

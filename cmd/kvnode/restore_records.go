@@ -18,9 +18,8 @@ type importWriter struct {
 	dir     string
 	part    restorePart
 
-	records  uint64 // entries, idempotency records and clock markers
-	entries  uint64
-	expiring bool
+	records uint64 // entries, idempotency records and clock markers
+	entries uint64
 }
 
 // writeFiles reads each backup once, writes its entries, and completes the directory.
@@ -40,8 +39,6 @@ func (w *importWriter) writeFiles(ctx context.Context, env environment, paths []
 	end := core.EndOfImportRecords
 	if snapshot || w.part.count > 1 {
 		end = w.part.endRecords(identifyBackup(files...))
-	} else if w.expiring {
-		end = core.EndOfImportRecordsWithTTL
 	}
 	return files, w.complete(end)
 }
@@ -105,7 +102,6 @@ func (w *importWriter) add(e core.BackupEntry) error {
 		return nil
 	case !e.IsIdempotencyRecord():
 		w.entries++
-		w.expiring = w.expiring || e.TTL != 0
 	case e.Time.Millis()+1000*int64(e.TTL) < time.Now().UnixMilli():
 		return nil
 	}

@@ -196,9 +196,7 @@ func (f *Bootstrapper) VoteUpTo(limit release.Number) (proposal view.BootstrapPr
 	for i := range f.peers {
 		proposal.Founders[i] = f.peers[i].member
 		// An earlier release cannot vote for a later one. This node's own vote counts too, so it never returns to one.
-		if earlier := f.peers[i].vote.MinRelease; earlier.Enables(release.ShardLogs) {
-			proposal.MinRelease = min(proposal.MinRelease, earlier)
-		}
+		proposal.MinRelease = min(proposal.MinRelease, cmp.Or(f.peers[i].vote.MinRelease, limit))
 	}
 	slices.SortFunc(proposal.Founders, func(a, b view.InitialMember) int { return strings.Compare(a.Address, b.Address) })
 	own := &f.peers[f.self]
@@ -317,10 +315,6 @@ func (f *Bootstrapper) NotServingReason() string {
 func (f *Bootstrapper) MissingVotesMessage() string {
 	var missing []string
 	for i := range f.peers {
-		if vote := &f.peers[i].vote; i != f.self && len(vote.Founders) > 0 && !vote.MinRelease.Enables(release.ShardLogs) {
-			return fmt.Sprintf("Cluster cannot form: %s runs a release before %v; start all nodes with the same release",
-				f.view[i], release.ShardLogs.Since())
-		}
 		if !f.peers[i].vote.Equal(f.LastVote()) {
 			missing = append(missing, f.view[i])
 		}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
 )
@@ -198,7 +197,6 @@ func TestSteps(t *testing.T) {
 // A watcher's first scan yields to other requests, but the rounds that complete it must outrun the writers.
 func TestMissingDependenciesComeInLargeParts(t *testing.T) {
 	c := twoShards()
-	c.MinRelease = release.V060
 	p := New(c, Query{Since: new(WatchPosition)}, "")
 	if scale := p.NextQuery(&p.Sources[0]).Scale; scale != 0 {
 		t.Errorf("the first scan requests parts of scale %d, want the default", scale)

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/internal/transfer"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -83,7 +82,7 @@ func (p *Page) StartQuery(s *ShardSource) (q PartQuery, ok bool) {
 	f.window.Add(r.charge)
 	q = PartQuery{Listing: p.queryAt(s, r.after), Source: s, slots: r}
 	r.resumes = q.Since != nil && q.Since.Epoch != 0
-	if q.Since == nil && f.scale > 1 && p.configuration.Enables(release.SizedParts) {
+	if q.Since == nil && f.scale > 1 {
 		q.Scale = f.scale
 		if p.query.Bytes > 0 { // no more than the shard's share of the page
 			q.Scale = min(q.Scale, 2+max(p.query.Bytes-p.size, 0)/len(p.Sources)/chunkBytes)

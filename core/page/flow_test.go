@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -56,21 +55,5 @@ func TestSkippedShardFreesItsWindow(t *testing.T) {
 	p.SkipShard(lower.Source)
 	if left := lower.Source.flow.window.InFlight(); !lower.IsObsolete() || !upper.IsObsolete() || left != 0 {
 		t.Errorf("the queries are obsolete: %t and %t; %d bytes are in flight", lower.IsObsolete(), upper.IsObsolete(), left)
-	}
-}
-
-func TestScaleNeedsTheRelease(t *testing.T) {
-	for least, want := range map[release.Number]int{release.V050: 0, release.V060: scaleGrowth} {
-		c := twoShards()
-		c.MinRelease = least
-		p := New(c, Query{Limit: 10}, "")
-		q, _ := p.StartQuery(&p.Sources[0])
-		if err := q.AddResponse(wire.AppendPartEnd(nil, "a", false), nil, 1, longRoundTrip); err != nil {
-			t.Fatal(err)
-		}
-		q, _ = p.StartQuery(q.Source)
-		if got, err := wire.ReadListing(wire.AppendListing(nil, &q.Listing)); err != nil || got.Scale != want {
-			t.Errorf("with release %v the second query has the scale %d, want %d: %v", least, got.Scale, want, err)
-		}
 	}
 }

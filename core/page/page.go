@@ -25,7 +25,6 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -187,10 +186,10 @@ func (p *Page) queryAt(s *ShardSource, cursor string) wire.Listing {
 	if s.pollsChanges {
 		question.After = cursor
 		question.Since = p.changeQueryStart(s)
-		if p.rounds > 0 && p.configuration.Enables(release.SizedParts) {
+		if p.rounds > 0 {
 			question.Scale = p.scaleOfRound()
 		}
-		if p.query.OwnKeys && len(s.keys) > 0 && p.configuration.Enables(release.FilteredWatches) {
+		if p.query.OwnKeys && len(s.keys) > 0 {
 			question.Filter = wire.NewFilter("", s.keys) // the owner then states its whole vector
 			question.Keys = nil
 		}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -169,17 +168,10 @@ func joinOptionalVersions(here, v *store.Version) *store.Version {
 // addVersion adds the key and value that a committed transaction writes to the page.
 func (p *Page) addVersion(v *store.Version) {
 	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
-	hasReachedTime := p.configuration.Enables(release.ReachedTime)
-	committed := v.Clock()
-	if hasReachedTime {
-		committed = p.seen.ReachedTime()
-	}
-	if v.ExpiredBy(max(p.sourceOf(v.Key).expiryTime, committed)) { // the commit may be later than the shard's response
+	if v.ExpiredBy(max(p.sourceOf(v.Key).expiryTime, p.seen.ReachedTime())) { // the commit may be later than the shard's response
 		e.Deleted = true
 		p.seen.Clock = max(p.seen.Clock, v.Expires())
-		if hasReachedTime {
-			p.seen.Reached = max(p.seen.Reached, v.Expires().Millis())
-		}
+		p.seen.Reached = max(p.seen.Reached, v.Expires().Millis())
 	}
 	if !e.Deleted {
 		e.Expires = v.Expires()

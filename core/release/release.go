@@ -29,7 +29,10 @@ const (
 	// Formats is the latest release that has added a format which a cluster may use only once all members know it.
 	Formats = V070
 	// OldestPeer is the oldest release that can share a cluster with Current.
-	OldestPeer = V040
+	OldestPeer = V070
+
+	// Unrecorded is the minimum release of a cluster whose configuration has none.
+	Unrecorded = V040
 )
 
 // Release describes one release of Sequitur: its number, its git commit and its date.

@@ -129,6 +129,10 @@ type Configuration struct {
 // Enables reports whether the cluster may use f. A nil configuration enables nothing.
 func (c *Configuration) Enables(f release.Feature) bool { return c != nil && c.MinRelease.Enables(f) }
 
+// AwaitsUpgrade reports whether the cluster comes from a release before 0.7.0, and has yet to commit the entry Upgrade.
+// Until then, its log ignores the entries that the earlier release did not know.
+func (c *Configuration) AwaitsUpgrade() bool { return !c.Enables(release.AllEntries) }
+
 // maxReplicaTableSize limits the length of Configuration.byReplica. Replica ids beyond it are found by binary search.
 const maxReplicaTableSize = 1 << 14
 

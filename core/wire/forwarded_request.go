@@ -3,12 +3,10 @@ package wire
 import (
 	"bytes"
 	"math"
-	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
@@ -222,24 +220,6 @@ type Reply struct {
 	Reason  string   // empty for StatusAnswered
 	Have    []byte   // OpList: a vector that the returned keys cover, encoded by causal.AppendVector
 	Expires hlc.Time // expiry time of the version; zero if it does not expire
-}
-
-// MarkOverBudget marks a reply with StatusFull as a rejection for the budget of idempotency records, if c allows that.
-func (b *Reply) MarkOverBudget(c *view.Configuration) {
-	if c.Enables(release.RejectionCauses) {
-		b.Count = 1
-	}
-}
-
-// IsOverBudget reports whether the reply is a rejection for the budget of idempotency records.
-func (b *Reply) IsOverBudget(c *view.Configuration) bool {
-	if b.Status != StatusFull {
-		return false
-	}
-	if c.Enables(release.RejectionCauses) {
-		return b.Count == 1
-	}
-	return strings.HasPrefix(b.Reason, "Idempotency records have used up") // release 0.6.0 sends no other sign
 }
 
 // MarkUnreadable marks a reply with StatusForming as the failure to read a cold value. Earlier releases ignore the mark,

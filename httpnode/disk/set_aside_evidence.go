@@ -5,7 +5,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -39,7 +38,7 @@ func newLossEvidence(old, current *core.StoredState, membership *view.Configurat
 	e.wasReplaced = slices.ContainsFunc(current.Configuration.Members, func(m view.Member) bool {
 		return m.Address == was.Address && m.Joined == was.Joined
 	})
-	e.hasHistory = membership.Enables(release.LossHistory)
+	e.hasHistory = !membership.AwaitsUpgrade()
 	if e.hasHistory {
 		e.survived = current.Configuration.SlotsOwnedSince(membership.Epoch)
 		return e

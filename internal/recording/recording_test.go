@@ -17,7 +17,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/recording"
 	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
@@ -109,34 +108,6 @@ func read(t *testing.T, path string) []byte {
 		t.Fatal(err)
 	}
 	return data
-}
-
-// A node of 0.5.0 bootstraps a cluster of its own release and never upgrades it. Its header has no MaxRelease.
-func TestReplayOfEarlierRelease(t *testing.T) { synctest.Test(t, testReplayOfEarlierRelease) }
-
-func testReplayOfEarlierRelease(t *testing.T) {
-	h := header(false)
-	h.Machine.MaxRelease = release.V050
-	n := newRecordedNode(t, t.TempDir(), 1<<20, h)
-	n.putNoise(1)
-	n.close()
-	if got := n.machine.Configuration().MinRelease; got != release.V050 {
-		t.Fatalf("the recorded cluster has the minimum release %v", got)
-	}
-	magic, compressed, _ := bytes.Cut(read(t, n.file.Path()), []byte("\n"))
-	items, err := io.ReadAll(s2.NewReader(bytes.NewReader(compressed)))
-	if err != nil || !bytes.Contains(items, []byte(`"MaxRelease"`)) {
-		t.Fatalf("the header lacks MaxRelease: %v", err)
-	}
-	old := bytes.NewBufferString(string(magic) + "\n")
-	w := s2.NewWriter(old)
-	_, err = w.Write(bytes.Replace(items, []byte(`"MaxRelease"`), []byte(`"Unknown123"`), 1))
-	if err = errors.Join(err, w.Close()); err != nil {
-		t.Fatal(err)
-	}
-	if p, err := replay(t, old.Bytes()); !errors.Is(err, io.EOF) || p.Digests == 0 {
-		t.Errorf("the replay ended with %v", err)
-	}
 }
 
 // TestReplay records and replays a machine, and then a second one that starts from the first one's stored

@@ -17,7 +17,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -71,7 +70,7 @@ func NewReplayer(r io.Reader) (*Replayer, error) {
 		}
 		records = append(records, record)
 	}
-	header.Machine.MaxRelease = cmp.Or(header.Machine.MaxRelease, release.V050) // recorded only since 0.6.0
+	migrate.Records(records, header.Time.UnixMilli()) // only the recording release repeats the outputs, but any lists the inputs
 	p.Machine, err = core.New(header.Machine, records, header.Position)
 	return p, err
 }

@@ -40,7 +40,6 @@ type operator struct {
 	done          bool        // all operations have ended
 	endedAt       netsim.Time // of the latest operation
 	clientsUseTLS bool
-	upgradedAt    netsim.Time // when every node had reported the current release as the minimum, or zero
 	reshardedAt   netsim.Time // of the first request, or zero
 	restarts      []outage
 	readyAlone    []outage // the restarts after which the node was ready, but heard no other
@@ -250,7 +249,6 @@ func (o *operator) upgrade(first int) {
 		})
 	}
 	o.note("finds the upgrade complete")
-	o.upgradedAt = o.now
 }
 
 func (o *operator) replace(dead int) {

@@ -207,8 +207,6 @@ func (r *run) hadMajorities(c *call, damage *impact.Damage) bool {
 		return false
 	case o.reshardedAt != 0 && o.reshardedAt < c.returned: // any node may be in a shard of two
 		return damage.None()
-	case r.procedure == upgrade && (o.upgradedAt == 0 || o.upgradedAt > c.invoked-recoveryTime): // earlier releases recover more slowly
-		return damage.None()
 	}
 	size := r.nodes / r.shards
 	return damage.Tolerable(func(broken netsim.NodeSet) bool {

@@ -80,9 +80,8 @@ type Times struct {
 	Start  hlc.Time // where a command starts a time to live
 	Latest hlc.Time // the latest time that may be the present
 
-	Unbounded    bool // too few clocks are known, so Start and Latest may be too early
-	Unconfirmed  bool // Start may be too late
-	ByTimestamps bool // timestamps decide expiry, as they do until release.ReachedTime is enabled
+	Unbounded   bool // too few clocks are known, so Start and Latest may be too early
+	Unconfirmed bool // Start may be too late
 }
 
 // Pressure is the extent to which a resource is used up.
@@ -112,7 +111,6 @@ type Log interface {
 	Unapplied(key string) *store.Version
 	HasUnapplied() bool
 	UnappliedBytes() int
-	CommittedTime() hlc.Time
 	CommittedReached() int64
 }
 

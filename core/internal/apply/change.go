@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/merge"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -92,9 +91,9 @@ func (e *evaluation) describeWithoutValue(v keyState) wire.Effect {
 	return wire.Effect{Expires: v.Expires(), Revision: e.revisionOf(v.Version)}
 }
 
-// revisionOf returns the revision to report for v. It is zero for a tombstone, and while a member may be unable to decode it.
+// revisionOf returns the revision to report for v. It is zero for a tombstone.
 func (e *evaluation) revisionOf(v *store.Version) hlc.Time {
-	if v.Deleted || !e.enables(release.Revisions) {
+	if v.Deleted {
 		return 0
 	}
 	return v.Clock()
@@ -167,11 +166,9 @@ func (e *evaluation) amend(change *wire.Change, state *merge.State, effect *wire
 		return wire.StatusUnfit
 	}
 	mark := e.mark()
-	if e.enables(release.SetTimes) {
-		mark.Time = e.time
-		if len(change.Remove) > 0 { // release 0.4.0 would return the count as the key's value
-			effect.Value = strconv.AppendInt(nil, int64(state.Count(change.Remove)), 10)
-		}
+	mark.Time = e.time
+	if len(change.Remove) > 0 {
+		effect.Value = strconv.AppendInt(nil, int64(state.Count(change.Remove)), 10)
 	}
 	state.Amend(mark, change.Insert, change.Remove)
 	return 0

@@ -6,7 +6,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -64,15 +63,13 @@ func (e *evaluation) begin(in *Input, keys *View, request *Request, out *Result)
 	e.step = request.Step
 	e.out = out
 	e.time = max(in.Times.Next, request.Context.Clock+1)
-	e.now = in.Times.PassedFor(request.Mode, &request.Context)
+	e.now = in.Times.PassedFor(&request.Context)
 	e.context = request.Context
 }
 
 func (e *evaluation) isPlain() bool { return e.request.Mode == Plain }
 
 func (e *evaluation) isStep(kind hidden.Kind) bool { return e.step != nil && e.step.Kind == kind }
-
-func (e *evaluation) enables(f release.Feature) bool { return e.in.Configuration.Enables(f) }
 
 // lookup returns the version of a key, or nil. At a leader, that includes the unapplied entries.
 func (e *evaluation) lookup(key string) *store.Version {

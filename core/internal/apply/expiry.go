@@ -15,31 +15,20 @@ import (
 // A command judges expiry at the lower bound on the present, and starts a time to live at the upper one, so that no
 // uncertainty shortens a lease. The time to live of a plain write counts from its timestamp (SPEC §19, §22).
 
-// PassedFor returns the time up to which keys have expired for a request with the given mode and context.
-func (t *Times) PassedFor(mode Mode, context *causal.Context) hlc.Time {
-	switch {
-	case !t.ByTimestamps:
-		return max(t.Passed, context.ReachedTime())
-	case mode == Plain:
-		return max(t.Passed, context.Clock)
-	default:
-		return max(t.Next, context.Clock+1)
-	}
+// PassedFor returns the time up to which keys have expired for a request with the given context.
+func (t *Times) PassedFor(context *causal.Context) hlc.Time {
+	return max(t.Passed, context.ReachedTime())
 }
 
 // passed returns the time up to which keys have expired for a reader of all that the request has read.
-func (e *evaluation) passed() hlc.Time { return e.in.Times.PassedFor(Plain, &e.context) }
+func (e *evaluation) passed() hlc.Time { return e.in.Times.PassedFor(&e.context) }
 
 // start returns the time at which the request starts a time to live.
 func (e *evaluation) start() hlc.Time {
-	switch {
-	case e.isPlain():
+	if e.isPlain() {
 		return e.time
-	case e.in.Times.ByTimestamps:
-		return e.now
-	default:
-		return max(e.now, e.in.Times.Start)
 	}
+	return max(e.now, e.in.Times.Start)
 }
 
 // expiryAfter returns the expiry time for a time to live that the request starts. Normally that counts from the
@@ -83,14 +72,8 @@ func (e *evaluation) setExpiry(v *store.Version, change *wire.Change, at hlc.Tim
 // observeExpiry records that the request has found a key expired whose expiry time is at. The reply to a command
 // waits until every later leader will find that too.
 func (e *evaluation) observeExpiry(at hlc.Time) {
-	if e.in.Times.ByTimestamps && !e.isPlain() {
-		e.out.NeedsEntry = e.out.NeedsEntry || at > e.view.Log.CommittedTime()
-		return
-	}
-	if !e.in.Times.ByTimestamps {
-		reached := min(at, e.passed()).Millis() // an earlier release may have expired the key too soon
-		e.context.Reached = max(e.context.Reached, reached)
-	}
+	reached := min(at, e.passed()).Millis() // an earlier release may have expired the key too soon
+	e.context.Reached = max(e.context.Reached, reached)
 	e.out.Expired = append(e.out.Expired, Expiry{At: at, Reached: e.context.Reached})
 	if e.isPlain() {
 		e.time = max(e.time, at+1)

@@ -101,9 +101,6 @@ func (e *evaluation) blocksReaders(v *store.Version) bool {
 	}
 	current := e.lookup(intent.Next.Key)
 	checkedAt := v.Context.Unpack().ReachedTime()
-	if e.in.Times.ByTimestamps {
-		checkedAt = v.Clock()
-	}
 	return current != nil && checkedAt < current.Expires() && (current.Deleted || current.Expires() <= e.now)
 }
 

@@ -136,13 +136,11 @@ func (e *evaluation) verdictKey() string {
 	return e.step.Attempt.Decision
 }
 
-// mayMissRecord reports whether the step may have been executed although findRecord has found nothing. Either it was
-// sent so long ago that its record may have expired, or its coordinator names records as before an upgrade.
+// mayMissRecord reports whether the step may have been executed although findRecord has found nothing. It may
+// have been sent so long ago that its record has expired.
 func (e *evaluation) mayMissRecord() bool {
 	sent := e.step.Attempt.Time
-	isOld := sent != 0 && e.millisSince(sent) > e.window(e.step.Brief).Milliseconds()/2
-	omitsClient := !e.isPlain() && e.step.Digest == hidden.Digest{}
-	return isOld || omitsClient || e.spansUpgrade()
+	return sent != 0 && e.millisSince(sent) > e.window(e.step.Brief).Milliseconds()/2
 }
 
 // respondFromRecord ends a step whose idempotency key has been used.

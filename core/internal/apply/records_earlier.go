@@ -4,19 +4,12 @@ import (
 	"cmp"
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
 // Release 0.4.0 kept a receipt in the metadata of its key until a quorum had confirmed the write, did not name the client
 // in an ID, and could leave a decision unconfirmed. Until release 0.6.0, a call on a stream was recorded like any other.
-
-// spansUpgrade reports whether only one of this node and the step's coordinator knows that the cluster has streams. A
-// step with a generated idempotency key could then miss its record.
-func (e *evaluation) spansUpgrade() bool {
-	return (e.step.Brief || e.step.Proposal.Brief) && e.step.KnowsStreams != e.enables(release.IdempotencyStreams)
-}
 
 // findEarlierReceipt completes findReceipt with the receipts of release 0.4.0, which apply to all clients.
 func (e *evaluation) findEarlierReceipt(r *record) {
@@ -63,24 +56,13 @@ func (e *evaluation) passOnReceipts(next, current *store.Version) {
 // these from all voters, so none can be superseded any more.
 func (e *evaluation) confirmEarlierDecision(key string) {
 	v := e.lookup(key)
-	if v != nil && !hidden.DecisionOf(v.Value).Final {
-		e.confirm(v)
+	if v == nil || hidden.DecisionOf(v.Value).Final {
+		return
 	}
-}
-
-func (e *evaluation) confirm(decision *store.Version) {
-	e.dependOn(decision.Context) // for a decision that has expired, this includes the removal of its intents
-	if !decision.Deleted {
-		e.writeDecision(decision.Key, hidden.DecisionOf(decision.Value))
+	e.dependOn(v.Context) // for a decision that has expired, this includes the removal of its intents
+	if !v.Deleted {
+		e.writeDecision(v.Key, hidden.DecisionOf(v.Value))
 	}
-}
-
-// ConfirmDecision stores in out.Writes the plain write that makes an unconfirmed decision final.
-func ConfirmDecision(in *Input, keys *View, decision *store.Version, out *Result) {
-	var e evaluation
-	e.begin(in, keys, &Request{}, out)
-	e.confirm(decision)
-	e.stamp()
 }
 
 // RescueReceipts stores in out.Writes the plain writes that give the receipts in a dropped tombstone their own keys. All

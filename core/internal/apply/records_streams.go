@@ -38,8 +38,7 @@ func (e *evaluation) isLate(latest *hidden.StreamRecord) bool {
 	case latest.Number == e.step.Call.Number:
 		return false
 	}
-	hasPassed := e.in.Times.Passed.Millis() >= e.step.Deadline
-	return hasPassed || e.in.Times.ByTimestamps // before its upgrade, a node has no time that it can rely on
+	return e.in.Times.Passed.Millis() >= e.step.Deadline
 }
 
 // keepOnStream replaces the record of a stream. It has the same time to live for all kinds of writes, because it also

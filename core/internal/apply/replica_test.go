@@ -45,7 +45,6 @@ func (l *log) Slots() *shard.Set                   { return &l.slots }
 func (l *log) Unapplied(key string) *store.Version { return l.unapplied[key] }
 func (l *log) HasUnapplied() bool                  { return len(l.unapplied) > 0 }
 func (l *log) UnappliedBytes() int                 { return 0 }
-func (l *log) CommittedTime() hlc.Time             { return 0 }
 func (l *log) CommittedReached() int64             { return 0 }
 func (l *log) IsAwaited(key string) bool           { return key == l.awaited }
 func (l *log) IsHeld(key string) bool              { return key == l.held }

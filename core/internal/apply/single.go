@@ -6,7 +6,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/merge"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -96,7 +95,7 @@ func (e *evaluation) importKey(change *wire.Change) {
 	if next.Deleted { // even of a missing key, since an older value may still arrive
 		effect.Status = wire.StatusDeleted
 	}
-	if e.enables(release.ShardLogs) && !shard.IsSystemKey(change.Key) {
+	if !shard.IsSystemKey(change.Key) {
 		setTiebreaker(&next, importTiebreaker(change.Value))
 	}
 	e.write(next)

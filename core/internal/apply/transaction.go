@@ -207,7 +207,7 @@ func (e *evaluation) decide() {
 		e.abort(&d.Attempt)
 		d.Fence = d.Attempt.Time
 		e.respondWithDecision(&d)
-	case e.spansUpgrade(), e.isTooLateToCommit(&d): // its coordinator makes another attempt, unless it is in doubt
+	case e.isTooLateToCommit(&d): // its coordinator makes another attempt, unless it is in doubt
 		e.abort(&d.Attempt)
 		e.respondWithFloor()
 	case earlier.use != unused:

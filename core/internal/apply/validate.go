@@ -4,9 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -37,21 +35,6 @@ func InvalidWriteReason(w *wire.Write, err error) string {
 	}
 	if len(w.Releases) == 0 && w.Alone && w.NeedsQuorum() {
 		return "The write needs a quorum, so it cannot use w=1"
-	}
-	return ""
-}
-
-// MissingFeatureReason returns the reason why changes must wait for an upgrade, or "" if they need not.
-func MissingFeatureReason(cluster *view.Configuration, changes []wire.Change) string {
-	for i := range changes {
-		switch c := &changes[i]; {
-		case c.KeepsValueOrExpiry() && !cluster.Enables(release.TouchAndKeepTTL):
-			return "touch and keep-ttl require that all members run release 0.6.0 or later"
-		case c.Revision != 0 && !cluster.Enables(release.Revisions):
-			return "if-revision requires that all members run release 0.7.0 or later"
-		case c.Previous && !cluster.Enables(release.PreviousValues):
-			return "previous requires that all members run release 0.7.0 or later"
-		}
 	}
 	return ""
 }

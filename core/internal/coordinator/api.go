@@ -7,7 +7,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -38,8 +37,6 @@ type Input struct {
 	Arbiter           causal.ReplicaID // a replica that can write, or zero if none is up
 	HomeHasSpareVoter bool             // a quorum of its owners would be available even without any one of them
 }
-
-func (in *Input) enables(f release.Feature) bool { return in.Configuration.Enables(f) }
 
 // Output holds the results of a call.
 type Output struct {
@@ -98,7 +95,6 @@ type Result struct {
 	Context causal.Packed
 	Merged  bool // Context includes that of the request
 
-	OverBudget bool // with wire.StatusFull: there is no room for the idempotency record
 	Unreadable bool // with wire.StatusForming: no source has delivered a cold value
 
 	Dot     causal.Dot // of the version that was read or written
@@ -135,5 +131,5 @@ const (
 const (
 	NothingWritten = ". Nothing was written"
 	Reused         = "The idempotency key was already used for a different write; use a new one" + NothingWritten
-	Upgrading      = "Writes that need a quorum resume when all members are up and run release 0.5.0 or later"
+	Upgrading      = "Requests that need a quorum resume when all members are up, and the cluster has finished its upgrade"
 )

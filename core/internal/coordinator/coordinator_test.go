@@ -7,7 +7,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -34,28 +33,21 @@ func TestWriteIsRetriedOnlyWithIdempotencyKey(t *testing.T) {
 }
 
 func TestTwoPhaseCommit(t *testing.T) {
-	for name, change := range map[string]func(*coordinator.Input){
-		"before the upgrade": func(in *coordinator.Input) { in.Configuration.MinRelease = release.V050 },
-		"no spare voter":     func(in *coordinator.Input) { in.HomeHasSpareVoter = false },
-	} {
-		t.Run(name, func(t *testing.T) {
-			n := newNode(t)
-			change(&n.in)
-			n.write("id", add(n.other), add(n.home))
-			n.expect(hidden.Lock, hidden.Lock)
-			n.grant()
-			n.grant()
-			d := n.expect(hidden.Decide).Step.Proposal
-			d.Keys = []string{n.other}
-			n.decide(d, 0)
-			n.expect(hidden.Resolve)
-			n.wait() // the response waits only briefly for the resolution
-			n.expectResponse(wire.StatusAnswered)
-			n.replyWith(wire.StatusDeleted)
-			n.expect(hidden.Finish)
-			n.expectResponse(wire.StatusAnswered)
-		})
-	}
+	n := newNode(t)
+	n.in.HomeHasSpareVoter = false
+	n.write("id", add(n.other), add(n.home))
+	n.expect(hidden.Lock, hidden.Lock)
+	n.grant()
+	n.grant()
+	d := n.expect(hidden.Decide).Step.Proposal
+	d.Keys = []string{n.other}
+	n.decide(d, 0)
+	n.expect(hidden.Resolve)
+	n.wait() // the response waits only briefly for the resolution
+	n.expectResponse(wire.StatusAnswered)
+	n.replyWith(wire.StatusDeleted)
+	n.expect(hidden.Finish)
+	n.expectResponse(wire.StatusAnswered)
 }
 
 // startCommit returns a node that has locked the other shard, and the Commit that it has sent.

@@ -6,7 +6,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -44,7 +43,7 @@ func LacksPlainWrite(c *view.Configuration, key string, have, need causal.Vector
 // hasStoppedWaiting reports whether a shard has given up its short wait for the dependencies of a lock.
 func (t *transaction) hasStoppedWaiting() bool {
 	isUnsatisfied := func(g keyGroup) bool { return g.result.Status == wire.StatusUnsatisfied }
-	return !t.Alone && t.in.enables(release.CoordinatorWaits) && slices.ContainsFunc(t.groups, isUnsatisfied)
+	return !t.Alone && slices.ContainsFunc(t.groups, isUnsatisfied)
 }
 
 // slotsToAwait returns the slots in which to wait for the transaction's dependencies. That is one in each shard, unless

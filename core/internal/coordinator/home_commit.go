@@ -5,7 +5,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -18,15 +17,12 @@ import (
 // an arbiter, and one failed node must not leave the outcome unknown, or the other shard would stay locked.
 func (t *transaction) canCommitAtHome() bool {
 	mayTry := !t.locksHome && (t.tries == 1 || t.addsOnlyAtHome())
-	return len(t.groups) == 2 && mayTry && t.NeedsQuorum() && t.in.HomeHasSpareVoter && t.in.enables(release.HomeCommits)
+	return len(t.groups) == 2 && mayTry && t.NeedsQuorum() && t.in.HomeHasSpareVoter
 }
 
 // addsOnlyAtHome reports whether the transaction has counters, and all are in the home shard. It then waits for locks
 // rather than lock these: each lock on a shared counter would make other transactions lock it too, without end.
 func (t *transaction) addsOnlyAtHome() bool {
-	if !t.in.enables(release.HomeCounters) {
-		return false
-	}
 	c := t.in.Configuration
 	addsElsewhere := func(change wire.Change) bool {
 		return isAddition(change) && c.Layout.Owner(shard.SlotOf(change.Key)) != c.Layout.Owner(t.home)

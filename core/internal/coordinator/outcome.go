@@ -5,7 +5,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -140,7 +139,7 @@ func (t *transaction) respondWithDecision(d *hidden.Decision, r Result) {
 			failure := &outcome.Effects[0]
 			failure.Value = now.Value
 			failure.Revision = 0
-			if now.Status == wire.StatusFound && t.in.enables(release.Revisions) {
+			if now.Status == wire.StatusFound {
 				failure.Revision = now.Clock
 			}
 			t.respondWithOutcome(Result{Value: wire.AppendOutcome(nil, &outcome)})

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -165,7 +164,7 @@ func (t *transaction) transact(home string) {
 func (t *transaction) prepare(g *keyGroup, waits bool, then func()) {
 	context := t.follows
 	context.Clock = max(context.Clock, t.try.Time)
-	isSenior := waits && t.tries > 2 && t.in.enables(release.SeniorLocks)
+	isSenior := waits && t.tries > 2
 	step := &hidden.Step{Kind: hidden.Lock, Attempt: t.try, Waits: waits, Senior: isSenior}
 	if t.Alone { // an owner has to know the arbiter
 		context.Epoch = max(context.Epoch, t.in.Configuration.Epoch)

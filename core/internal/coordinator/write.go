@@ -10,7 +10,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -49,8 +48,8 @@ func NewWrite(config *Config, now time.Duration, request wire.Write, seen causal
 }
 
 // homeKey returns the key whose slot keeps the decision and the idempotency record. The home shard usually takes no
-// locks, so that is the smallest counter, which many transactions may share. A retry must find the record whatever
-// release coordinates it, so an idempotency key allows this only on a stream with an end, which needs the upgrade.
+// locks, so that is the smallest counter, which many transactions may share. Releases before 0.7.0 stored each record
+// under the smallest key, so an idempotency key allows this only on a stream with an end, which they did not have.
 func (w *write) homeKey() string {
 	candidates := w.Changes
 	mayChoose := w.ID == "" || hidden.StreamCallOf(w.ID).End != 0
@@ -82,7 +81,7 @@ func (w *write) sendSingleKeyWrite() {
 	step := &hidden.Step{Kind: hidden.Apply, Change: *change}
 	if w.ID != "" {
 		w.identify(step, change.Key)
-		if w.Client != "" && step.Digest != (hidden.Digest{}) {
+		if w.Client != "" {
 			step.OldID = hidden.IDOf(change.Key, w.ID)
 		}
 	}
@@ -91,36 +90,29 @@ func (w *write) sendSingleKeyWrite() {
 		return
 	}
 	w.decided = w.RequireQuorum || change.NeedsQuorum() || w.ID != "" && (!w.Alone || w.doubt)
-	if w.decided && step.Digest != (hidden.Digest{}) {
+	if w.decided && w.ID != "" {
 		step.Attempt.Time = w.attemptTime()
 	}
 	request := Request{Key: change.Key, Step: step, Context: w.follows, Command: w.decided, Copies: w.copies, IsWhole: true}
 	w.send(request, w.handleSingleKeyResult)
 }
 
-// identify sets the fields of step that the write's record needs. home is the write's home key. It sets only
-// those that the cluster's minimum release knows.
+// identify sets the fields of step that the write's record needs. home is the write's home key.
 func (w *write) identify(step *hidden.Step, home string) {
-	client := ""
-	if w.in.enables(release.RecordDigests) {
-		client = w.Client
-		step.Digest = w.digest
-		step.Brief = w.ID == "" || strings.HasPrefix(w.ID, wire.GeneratedIDPrefix)
-	}
+	step.Digest = w.digest
+	step.Brief = w.ID == "" || strings.HasPrefix(w.ID, wire.GeneratedIDPrefix)
 	if w.ID != "" {
-		step.ID = hidden.ClientIDOf(client, home, w.ID)
+		step.ID = hidden.ClientIDOf(w.Client, home, w.ID)
 		step.Print = w.print
 	}
-	step.KnowsStreams = step.Brief && w.in.enables(release.IdempotencyStreams)
-	if step.KnowsStreams {
+	step.KnowsStreams = step.Brief
+	if step.Brief {
 		step.Call = hidden.StreamCallOf(w.ID)
 	}
 	step.Deadline = min(step.Call.End, cmp.Or(w.Deadline, step.Call.End))
-	if w.in.enables(release.RecordAccounts) {
-		step.Account = store.AccountOf(w.Client)
-	}
-	if w.ID != "" && w.Credential != 0 && !step.Call.Exists() && w.in.enables(release.SenderNames) {
-		step.Sender = hidden.Sender{Credential: w.Credential, Name: client, Home: home, Key: w.ID}
+	step.Account = store.AccountOf(w.Client)
+	if w.ID != "" && w.Credential != 0 && !step.Call.Exists() {
+		step.Sender = hidden.Sender{Credential: w.Credential, Name: w.Client, Home: home, Key: w.ID}
 	}
 }
 
@@ -168,9 +160,6 @@ func (w *write) handleSingleKeyResult(r Result) {
 		w.sendSingleKeyWrite()
 	case r.Status.RevealsState():
 		w.respondWithOutcome(r)
-	case w.canOmitKey(&r):
-		reason := r.Reason + ". The clients of release 0.6.0 and later need fewer records"
-		w.respondToClient(Result{Status: wire.StatusTooOld, Reason: reason})
 	case r.rejectsKey() || !w.doubt, w.leavesRetryToClient(&r):
 		w.respondToClient(r)
 	case w.ID != "" && w.retryAfter(r.LateAt, w.sendSingleKeyWrite): // or a plain attempt could overwrite later writes
@@ -180,21 +169,10 @@ func (w *write) handleSingleKeyResult(r Result) {
 	}
 }
 
-// canOmitKey reports whether r rejects a write for the budget, and its client should resend it without its idempotency
-// key. The clients of release 0.5.0 do so if a PUT or DELETE with a generated key gets StatusTooOld. Later clients use
-// streams, unless the cluster has none yet.
-func (w *write) canOmitKey(r *Result) bool {
-	action := w.Changes[0].Action
-	isGenerated := strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) && !hidden.StreamCallOf(w.ID).Exists()
-	return r.OverBudget && !w.doubt && (action == wire.Put || action == wire.Delete) && isGenerated &&
-		(!w.decided || w.in.enables(release.IdempotencyStreams))
-}
-
 // leavesRetryToClient reports whether the write should end with the rejection r, although its outcome is unknown. A
 // client library retries by itself, and may reach the quorum that this node lacks.
 func (w *write) leavesRetryToClient(r *Result) bool {
-	return (r.Status == wire.StatusNoMajority || r.Status == wire.StatusShardDown) && strings.HasPrefix(w.ID, wire.GeneratedIDPrefix) &&
-		w.in.enables(release.EarlyRejections)
+	return (r.Status == wire.StatusNoMajority || r.Status == wire.StatusShardDown) && strings.HasPrefix(w.ID, wire.GeneratedIDPrefix)
 }
 
 // foundExpiringValue reports whether an owner has rejected a plain update because its key has a time to live. Only a
@@ -213,11 +191,10 @@ func (w *write) respondWithOutcome(r Result) {
 	outcome, _ := wire.ReadOutcome(r.Value)
 	outcome.Committed = w.decided || len(w.Changes) > 1 && !w.Alone
 	failed := len(outcome.Effects) > 0 && outcome.Effects[0].Failed()
-	hasRevisions := !failed && w.in.enables(release.Revisions)
-	if hasRevisions {
+	if !failed {
 		setWrittenRevisions(outcome.Effects, r.Clock)
 	}
-	if outcome.Committed || hasRevisions {
+	if outcome.Committed || !failed {
 		r.Value = wire.AppendOutcome(make([]byte, 0, len(r.Value)+len(outcome.Effects)*binary.MaxVarintLen64), &outcome)
 	}
 	switch {

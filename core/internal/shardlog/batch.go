@@ -70,11 +70,8 @@ func (b Batch) Slots() *shard.Set { return &b.log.Slots }
 // Confirmed returns the last complete barrier. A command that needs a later one must not be evaluated yet.
 func (b Batch) Confirmed() uint64 { return b.log.confirmed }
 
-// CommittedTime returns the time of the last entry that this leader has committed in its term, or zero. The clock of
-// every later leader is past it.
-func (b Batch) CommittedTime() hlc.Time { return b.log.lastTime }
-
-// CommittedReached is like CommittedTime, for Replica.Reached.
+// CommittedReached returns the latest Replica.Reached that this leader has committed in its term, or zero. Every later
+// leader has reached that time.
 func (b Batch) CommittedReached() int64 { return b.log.committedReached }
 
 // NextDot returns the dot of the next write.

@@ -41,11 +41,8 @@ func (l *Log) applyEntry(e *wire.LogEntry) {
 	l.appliedTime = e.Time
 	if termOf(e.ID) == l.term {
 		l.endBackOff()
-		if l.role == leader {
-			l.lastTime = e.Time
-			if e.ID == l.reachedEntry {
-				l.committedReached = l.reached
-			}
+		if l.role == leader && e.ID == l.reachedEntry {
+			l.committedReached = l.reached
 		}
 	}
 	l.ready.Committed = append(l.ready.Committed, e.ID)
@@ -78,9 +75,7 @@ func (l *Log) skipTransferredEntries() {
 	l.stepDown() // another leader has committed entries
 	if termOf(applied) > l.term {
 		l.enterTerm(termOf(applied), 0)
-		if l.canTransfer() {
-			l.lookForLeader() // or its next command would depose that leader
-		}
+		l.lookForLeader() // or its next command would depose that leader
 	}
 	if termOf(applied) == l.term && l.leader != 0 { // a node that knows no leader would depose a working one
 		l.endBackOff()

@@ -221,7 +221,7 @@ func (l *Log) lookForLeader() {
 // leader, which may have missed its nomination, and would then send the member back.
 func (l *Log) Redirect(member view.IncarnationID) {
 	l.sendLeaderHint(member)
-	if leader := l.AvailableLeader(); leader != 0 && leader != member && l.canTransfer() {
+	if leader := l.AvailableLeader(); leader != 0 && leader != member {
 		l.sendLeaderHint(leader)
 	}
 }
@@ -231,7 +231,7 @@ func (l *Log) NameLeader(member view.IncarnationID) { l.sendLeaderHint(member) }
 
 // sendLeaderHint sends the log's current term and presumed leader to a member.
 func (l *Log) sendLeaderHint(to view.IncarnationID) {
-	if l.leader == l.life && l.role != leader && l.canTransfer() {
+	if l.leader == l.life && l.role != leader {
 		l.leader = 0 // a guess from before a restart
 	}
 	l.replica.Send(to, l.savedAt, &wire.LogAck{LogHeader: l.header(), Leader: l.leader})
@@ -241,13 +241,13 @@ func (l *Log) sendLeaderHint(to view.IncarnationID) {
 func (l *Log) receiveLeaderHint(from, named view.IncarnationID) {
 	switch {
 	case named != 0 && named != l.life:
-		if l.leader == from && named != from && l.canTransfer() { // it has resigned, and its entries must not count as those of its successor
+		if l.leader == from && named != from { // it has resigned, and its entries must not count as those of its successor
 			l.pending, l.ackDue = nil, false
 		}
 		l.role, l.leader = follower, named
 	case l.leader == from: // it has resigned or, after a split vote, presumes that this node has won
 		l.leader = 0
-		if named != 0 && l.canTransfer() { // a nominee has no rival, so it does not back off
+		if named != 0 { // a nominee has no rival, so it does not back off
 			l.wanted, l.rest = true, 0
 		}
 	}
@@ -330,7 +330,7 @@ func (l *Log) yieldToRival() {
 // replaceStaleEntries makes a leader append an entry if a voter has a longer log. The commands in that voter's last
 // entries wait until these are replaced.
 func (l *Log) replaceStaleEntries() {
-	if l.role == leader && l.canTransfer() && slices.ContainsFunc(l.voters, func(v voterState) bool { return v.last > l.lastID() }) {
+	if l.role == leader && slices.ContainsFunc(l.voters, func(v voterState) bool { return v.last > l.lastID() }) {
 		l.needsEntry = true
 	}
 }

@@ -24,7 +24,6 @@ type leaderState struct {
 	nextSeq  uint64                    // the next sequence number of this term
 	building *wire.LogEntry            // the entry that commands are being added to, or nil
 	overlay  map[string]overlayVersion // the writes of the unapplied entries, by key
-	lastTime hlc.Time                  // time of the last applied entry of this term
 
 	reachedEntry     uint64 // an entry of this term
 	reached          int64  // Replica.Reached when that entry was appended

@@ -3,7 +3,6 @@ package shardlog
 import (
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
@@ -26,9 +25,6 @@ type transfer struct {
 	isUrgent  bool // the leader is unfit, so it steps down at the deadline; otherwise it then gives up
 }
 
-// canTransfer reports whether all voters run a release that transfers leadership.
-func (n *node) canTransfer() bool { return n.configuration.Enables(release.LeaderTransfers) }
-
 // isUnfit reports whether a voter should not lead, because a quorum of available voters is clearly less impaired. The
 // least impaired quorum is never unfit, and can elect one of its own. So unfit voters need not campaign. A node that
 // is cut off may not see all of that quorum, and so campaigns only if another voter has shown that it must.
@@ -50,7 +46,7 @@ func (l *Log) isOverdue(v Voter) bool {
 // reviewLeadership begins a transfer if this node leads, and another one should.
 func (l *Log) reviewLeadership() {
 	now := l.in.Now
-	if l.role != leader || l.transfer.successor != 0 || now < l.nextReview || !l.canTransfer() {
+	if l.role != leader || l.transfer.successor != 0 || now < l.nextReview {
 		return
 	}
 	l.nextReview = now + l.config.HeartbeatInterval/8

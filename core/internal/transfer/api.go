@@ -51,7 +51,6 @@ type Input struct {
 	Now     time.Duration
 	Applied causal.Coverage
 	Links   interface{ IsLossy(source int) bool }
-	CanSize bool // all members accept wire.Pull.Bytes
 	// Busy holds back new ranges, because the disk has yet to sync much of the installed data. A transfer still gets
 	// its first pull.
 	Busy bool

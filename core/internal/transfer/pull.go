@@ -51,7 +51,7 @@ func (r *Receiver) Pulls(in Input, send func(Pull)) {
 				break
 			}
 			r.lastID++
-			f := &flight{id: r.lastID, link: l, slots: t.takeRange(r.partSize(l, in, partsPerWindow), in.Applied)}
+			f := &flight{id: r.lastID, link: l, slots: t.takeRange(r.partSize(l, partsPerWindow), in.Applied)}
 			t.flights = append(t.flights, f)
 			send(r.request(t, f, in, partsPerWindow))
 		}
@@ -71,10 +71,7 @@ func (r *Receiver) isFinishing(t *transfer) bool {
 }
 
 // partSize returns the size of a part that is one of parts in the window of l.
-func (r *Receiver) partSize(l *link, in Input, parts int) int {
-	if !in.CanSize {
-		return r.config.ChunkBytes
-	}
+func (r *Receiver) partSize(l *link, parts int) int {
 	return max(min(l.Size()/parts, r.config.PartBytes), r.config.ChunkBytes)
 }
 
@@ -113,7 +110,7 @@ func furthestBehind(slots shard.Set, count int, applied causal.Coverage) (chosen
 
 // request returns the first pull for the next part of f, which is one of parts in its window.
 func (r *Receiver) request(t *transfer, f *flight, in Input, parts int) Pull {
-	f.size, f.sentAt = r.partSize(f.link, in, parts), in.Now
+	f.size, f.sentAt = r.partSize(f.link, parts), in.Now
 	f.charge = t.fills[f.stage()].expectedBytes(f.size)
 	f.link.Add(f.charge)
 	f.served = f.link.served

@@ -30,7 +30,6 @@ type pair struct {
 	boot         uint64
 	receiver     *transfer.Receiver
 	now          time.Duration
-	canSize      bool
 	isLossy      bool
 	isDiskBusy   bool // at a node with a budget
 	unsynced     int
@@ -42,7 +41,7 @@ type pair struct {
 
 func newPair(config transfer.Config) *pair {
 	config.Queue, config.RetryInterval = 15*time.Millisecond, time.Second
-	p := &pair{config: config, source: store.New(), node: store.New(), boot: 1, receiver: transfer.NewReceiver(config, 0), canSize: true}
+	p := &pair{config: config, source: store.New(), node: store.New(), boot: 1, receiver: transfer.NewReceiver(config, 0)}
 	p.source.AddSlots(new(shard.All()))
 	p.node.AddSlots(new(shard.All()))
 	return p
@@ -81,7 +80,7 @@ func (p *pair) advance() {
 	if p.receiver.IsIdle() && !p.hasCaughtUp() {
 		p.receiver.Start(p.now, transfer.Request{Kind: transfer.Repair, Slots: shard.All()})
 	}
-	in := transfer.Input{Now: p.now, Applied: p.node.Applied(), Links: p, CanSize: p.canSize, Busy: p.isDiskBusy, HasBudget: p.isDiskBusy}
+	in := transfer.Input{Now: p.now, Applied: p.node.Applied(), Links: p, Busy: p.isDiskBusy, HasBudget: p.isDiskBusy}
 	in.UnsyncedBytes = p.unsynced
 	p.receiver.Pulls(in, func(pull transfer.Pull) {
 		if pull.NeedsHave {
@@ -258,17 +257,14 @@ func TestRoundTripsFollowTheWindow(t *testing.T) {
 		name        string
 		count, size int
 		slotOf      func(int) shard.Slot
-		canSize     bool
 		most        int // one part of ChunkBytes in each round trip would take 4,000, or 40 for the large values
 	}{
-		{"small values", 20_000, 150, evenly, true, 25},
-		{"a source of release 0.5.0", 20_000, 150, evenly, false, 110},
-		{"few large values", 40, 100_000, evenly, true, 25},
-		{"slots larger than a part", 20_000, 150, func(i int) shard.Slot { return shard.Slot(i % 16) }, true, 50},
-		{"one slot", 20_000, 150, func(int) shard.Slot { return 512 }, true, 80},
+		{"small values", 20_000, 150, evenly, 25},
+		{"few large values", 40, 100_000, evenly, 25},
+		{"slots larger than a part", 20_000, 150, func(i int) shard.Slot { return shard.Slot(i % 16) }, 50},
+		{"one slot", 20_000, 150, func(int) shard.Slot { return 512 }, 80},
 	} {
 		p := newPair(smallLimits)
-		p.canSize = test.canSize
 		size := p.fill(test.count, test.size, test.slotOf)
 		if trips := p.catchUp(5000); trips > test.most || p.received != size {
 			t.Errorf("%s: received %d bytes in %d round trips, want %d in at most %d", test.name, p.received, trips, size, test.most)

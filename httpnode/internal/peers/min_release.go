@@ -10,7 +10,7 @@ import (
 // so diverge from the others. The transport exchanges no messages with it, so that it counts as down. Its requests are
 // rejected with a reason, which both nodes log.
 
-// SetMinRelease sets the oldest release that a peer may run. Releases before 0.4.0 are never accepted.
+// SetMinRelease sets the oldest release that a peer may run. Those before release.OldestPeer are never accepted.
 func (t *Transport) SetMinRelease(n release.Number) { t.minRelease.Store(uint32(n)) }
 
 func (t *Transport) oldestAccepted() release.Number {
@@ -23,9 +23,10 @@ func (t *Transport) isOutdated(n release.Number) bool { return n < t.oldestAccep
 type outdatedError struct{ runs, needs release.Number }
 
 func (e *outdatedError) Error() string {
-	if e.runs == 0 {
-		return fmt.Sprintf("a node of a release before %v is incompatible with %v; stop all nodes and start them with %[2]v, or upgrade them to %[1]v first",
-			release.OldestPeer, release.Current)
+	runs := e.runs.String()
+	if e.runs == 0 { // it sends no ReleaseHeader
+		runs = "0.3.0 or earlier"
 	}
-	return fmt.Sprintf("a node of release %v cannot be a member of this cluster, whose minimum release is %v; start it with %[2]v or later", e.runs, e.needs)
+	return fmt.Sprintf("a node of release %s cannot be a member of this cluster, which needs %v or later; "+
+		"stop all nodes of earlier releases, and start them with %v", runs, e.needs, release.Current)
 }

@@ -24,10 +24,11 @@ func TestOutdatedPeers(t *testing.T) {
 		minimum      release.Number
 		runs, reason string
 	}{
-		{0, "0.4.0", ""},
-		{0, "", "stop all nodes"},
-		{release.V050, "0.4.0", "start it with 0.5.0 or later"},
-		{release.V050, "0.5.0", ""},
+		{0, "0.7.0", ""},
+		{0, "", "0.3.0 or earlier"},
+		{0, "0.6.0", "stop all nodes"},
+		{release.V080, "0.7.0", "needs 0.8.0 or later"},
+		{release.V080, "0.8.0", ""},
 	} {
 		n.transport.SetMinRelease(test.minimum)
 		r := httptest.NewRequest("POST", Path, bytes.NewReader(frame))

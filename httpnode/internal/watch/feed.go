@@ -12,7 +12,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/page"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
@@ -114,8 +113,7 @@ func (f *feed) run(ctx context.Context) {
 // whether that is a failure.
 func (f *feed) awaitChanges(ctx, patient context.Context) fetchResult {
 	began := time.Now()
-	canWait := f.configuration.Enables(release.FilteredWatches)
-	for canWait && patient.Err() == nil {
+	for patient.Err() == nil {
 		outcome := f.advance(ctx, patient, true)
 		if outcome == fetchCompacted {
 			return outcome
@@ -170,10 +168,6 @@ func (f *feed) query(filter wire.Filter, wait bool) wire.Listing {
 	}
 	q.Limit = feedPartScale
 	q.Since = &wire.ChangesSince{Epoch: q.Epoch, Vector: f.state.Vector, Expired: f.state.Expired, Wait: wait}
-	if !f.configuration.Enables(release.FilteredWatches) {
-		q.Prefix = commonPrefix(filter)
-		return q
-	}
 	q.Filter = filter
 	q.Shared = true
 	q.Values = true

@@ -198,9 +198,9 @@ func (h *Hub) updateFeeds(c *view.Configuration) bool {
 	return h.running
 }
 
-// isEquivalent reports whether two configurations have the same owners, lost writes and formats.
+// isEquivalent reports whether two configurations have the same owners and lost writes.
 func isEquivalent(a, b *view.Configuration) bool {
-	return a != nil && b != nil && a.Cluster == b.Cluster && a.Epoch == b.Epoch && a.Rounds == b.Rounds && a.MinRelease == b.MinRelease
+	return a != nil && b != nil && a.Cluster == b.Cluster && a.Epoch == b.Epoch && a.Rounds == b.Rounds
 }
 
 func (p *progress) refreshAll() {

@@ -9,7 +9,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	_ "github.com/sequitur-kv/sequitur/internal/test/seeded"
@@ -160,19 +159,6 @@ func TestStartOverAfterLostWrite(t *testing.T) {
 		s.want(second, "a=1")
 		resume.LastEventID = second.last().ID
 		s.want(s.watch(resume, false), "")
-	})
-}
-
-func TestWatchBeforeUpgrade(t *testing.T) {
-	withCluster(t, 4, core.Config{ShardCount: 2, MaxRelease: release.V060}, func(s *scene) {
-		s.node.onFeed.Store(new(func(core.Request, wire.Listing) core.Response {
-			t.Error("a feed has sent a query that release 0.6.0 cannot decode")
-			return core.Response{}
-		}))
-		s.put("w/a", "1")
-		client := s.watch(Query{Prefix: "w/", Values: true}, false)
-		s.put("w/b", "2")
-		s.want(client, "a=1, b=2")
 	})
 }
 

@@ -24,7 +24,7 @@ type partMistake struct {
 	accepted bool            // the reaction is to accept the restore, instead of restoring the server again
 }
 
-// hasParts reports whether the imports identify their backup, which the previous release cannot do.
+// hasParts reports whether the imports identify their backup, which an earlier configuration cannot record.
 func (s *Cluster) hasParts() bool { return s.RestoresParts && !s.Upgrades }
 
 func (s *Cluster) rightPart(server int) view.BackupPart {

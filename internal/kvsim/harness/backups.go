@@ -112,9 +112,6 @@ func (r *Run) RestoredRecords(server int) (steps [][]core.Record) {
 	}
 	end := core.EndOfImportRecords
 	for i, o := range backup {
-		if o.TTL != 0 {
-			end = core.EndOfImportRecordsWithTTL
-		}
 		steps = append(steps, []core.Record{core.ImportRecord(uint64(i)+1, &o.BackupEntry)})
 	}
 	if r.Cluster.RestoresSnapshot {

@@ -77,7 +77,7 @@ type Cluster struct {
 	ExtraFaults []FaultGenerator
 	// RollingRestarts is the fraction of seeds in which a rolling restart and slowdowns replace all other faults.
 	RollingRestarts netsim.Ratio
-	// Upgrades starts the cluster with the formats of the previous release; see upgrade.go.
+	// Upgrades starts the cluster with the configuration of an earlier release; see upgrade.go.
 	Upgrades bool
 	// LowDisks makes the memory faults of the schedule lower the disk space instead.
 	LowDisks bool

@@ -25,7 +25,7 @@
 //	unreadable_values.go             the values that no replica can read
 //	initial_members.go               removing or wiping the initial members
 //	rolling_restart.go               rolling restarts
-//	upgrade.go                       upgrades from the formats of the previous release
+//	upgrade.go                       upgrades of a migrated configuration
 //	auto_replace.go                  dead members that the cluster replaces by itself
 //	admin.go, admin_text.go          admin requests, and their syntax in capsules
 //	operator.go                      a client that sends only those

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/shell"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -28,7 +27,7 @@ func (r *Run) admitUnmount(nodes netsim.NodeSet) bool {
 	if r.needsInitialMembers() || r.Known.Newest.AwaitsRestore() || hasFault(r.Schedule, netsim.FalseSync) {
 		return false
 	}
-	if r.Known.Newest.MinRelease < release.V070 { // earlier releases do not wait for volumes
+	if r.Known.Newest.AwaitsUpgrade() { // the configuration cannot record stand-ins and losses yet
 		return false
 	}
 	intact := loss{run: r}

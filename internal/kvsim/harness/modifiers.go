@@ -107,7 +107,7 @@ var Modifiers = []Modifier{
 	{"snapshot", "the cluster starts from a snapshot, and serves no keys until it has imported it; a part that is lost with its disk is restored again", func(s *Cluster) {
 		s.Restores, s.RestoresSnapshot = ratio(1, 3), true
 	}},
-	{"upgrade", "the cluster starts with the formats of the previous release, and its nodes are upgraded during the other faults", func(s *Cluster) {
+	{"upgrade", "the cluster starts with the configuration of release 0.5.0 or 0.6.0, as after a migration, and upgrades it during the other faults", func(s *Cluster) {
 		s.Upgrades = true
 	}},
 	{"parts", "like snapshot, but a part may be missing, repeated or from another backup, until the operator replaces or accepts it", func(s *Cluster) {

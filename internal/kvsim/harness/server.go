@@ -9,7 +9,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -231,10 +230,9 @@ func (s *Server) step(now netsim.Clock, input core.Input, outbox *shell.Outbox) 
 // HasFullDisk reports whether the latest step had to be read-only, because the disk was full.
 func (s *Server) HasFullDisk() bool { return s.Input.Full || s.lowDiskWasFull && s.lowDiskIsFull() }
 
-// lowDiskIsFull reports whether the disk is low on space, and the node is not a member of an upgraded cluster (§3).
+// lowDiskIsFull reports whether the disk is low on space, and the node belongs to no cluster (§3).
 func (s *Server) lowDiskIsFull() bool {
-	c := s.Machine.Configuration()
-	return s.Input.Disk != core.DiskFree && (c == nil || c.MinRelease < release.V060)
+	return s.Input.Disk != core.DiskFree && s.Machine.Configuration() == nil
 }
 
 // stepWith is like step for an input without a request. It avoids copies of the input, which is large.

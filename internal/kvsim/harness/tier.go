@@ -76,10 +76,6 @@ func (r *Run) initialTier() Tier {
 
 // admitFault reports whether a fault that is due may begin.
 func (r *Run) admitFault(f netsim.Fault) bool {
-	if r.exceedsOldFormats(&f) {
-		r.recordSkippedFault(f, "the guarantees cover it only after the upgrade")
-		return false
-	}
 	needs := Service
 	outcome := survivable
 	unmounts := f.Kind == netsim.Unmount

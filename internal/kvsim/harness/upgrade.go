@@ -1,25 +1,23 @@
 package harness
 
 import (
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
 
-// With Cluster.Upgrades, the initial members bootstrap with the formats and the protocols of previousFormats, so
-// their first records are in its formats. They run this tree's code throughout. Each is then restarted without that
-// limit, regardless of other faults, and the cluster switches once all have been.
+// With Cluster.Upgrades, the initial members bootstrap with a configuration of previousFormats, like the one that a
+// migrated cluster starts with. Each holds the upgrade back until it is restarted, regardless of other faults, and the
+// cluster commits the upgrade once all have been.
 
-// previousFormats returns the release whose formats the nodes have before their upgrade.
+// previousFormats returns the minimum release of the cluster before its upgrade.
 func (r *Run) previousFormats() release.Number {
-	if r.Cluster.Upgrades && r.Seed.Draw("previous release")%2 == 0 {
+	if r.Seed.Draw("previous release")%2 == 0 {
 		return release.V060
 	}
 	return release.V050
 }
 
-// upgradeTime returns the time from which a node starts as this release.
+// upgradeTime returns the time from which a node that starts allows the upgrade.
 func (s *Cluster) upgradeTime(seed netsim.Seed, node int) netsim.Time {
 	if s.restartsInTurns(seed) { // that restart is the upgrade
 		return 0
@@ -40,12 +38,7 @@ func upgradeFaults(s *Cluster, seed netsim.Seed) (schedule netsim.Schedule) {
 	return schedule
 }
 
-// HasOldNode reports whether a node still acts like the previous release, because it was not restarted in time.
-func (r *Run) HasOldNode() bool {
-	return slices.ContainsFunc(r.Servers, func(s *Server) bool { return s != nil && s.Settings.MaxRelease == r.previousFormats() })
-}
-
-// isBeforeUpgrade reports whether a node that starts now must act like the previous release.
+// isBeforeUpgrade reports whether a node that starts now must hold the upgrade back.
 func (r *Run) isBeforeUpgrade(node int) bool {
 	return r.Cluster.Upgrades && node < r.Cluster.NumInitialMembers() && (r.Servers[node] == nil || r.World.Now() < r.Cluster.upgradeTime(r.Seed, node))
 }

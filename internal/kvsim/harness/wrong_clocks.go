@@ -1,9 +1,6 @@
 package harness
 
 import (
-	"slices"
-
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/netsim"
 )
@@ -14,9 +11,6 @@ const ClockAtBoot = "clock-at-boot"
 // clockAtBootFaults gives a minority of the nodes a wrong clock, and restarts them while they can reach no other node:
 // either first after a power cut, or behind a partition.
 func clockAtBootFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
-	if s.Upgrades { // see exceedsOldFormats
-		return nil
-	}
 	draw := seed.Stream("wrong clock") // shared with wrongClockFaults, so that the wrong clocks stay a minority
 	first := int(draw.Below(uint64(s.Servers)))
 	minority := netsim.Nodes(netsim.NodeID(first))
@@ -55,7 +49,7 @@ func clockAtBootFaults(s *Cluster, seed netsim.Seed) netsim.Schedule {
 
 // AreFastClocksOutvoted reports whether at most one clock has been fast so far, and never had to be trusted.
 func (r *Run) AreFastClocksOutvoted() bool {
-	return r.Impact.fastClocks.Len() <= 1 && !r.Impact.hadSoleMember && !r.Cluster.Upgrades
+	return r.Impact.fastClocks.Len() <= 1 && !r.Impact.hadSoleMember
 }
 
 // CountJoined returns the number of members that have an incarnation, and thus a clock.
@@ -66,13 +60,6 @@ func CountJoined(c *view.Configuration) (count int) {
 		}
 	}
 	return count
-}
-
-// exceedsOldFormats reports whether f is a large clock error in a cluster that has not been upgraded to 0.7.0 yet. The
-// earlier formats judge expiry by timestamps, so their guarantees assume that every clock is right.
-func (r *Run) exceedsOldFormats(f *netsim.Fault) bool {
-	isOld := func(s *Server) bool { return s == nil || s.Adopted == nil || s.Adopted.MinRelease < release.V070 }
-	return r.Cluster.Upgrades && f.Kind == netsim.Skew && max(f.Amount, -f.Amount) >= 60*second && slices.ContainsFunc(r.Servers, isOld)
 }
 
 // wrongClockFaults skews the clock of one node once or twice, possibly from its start.

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/netsim/lab"
 )
 
@@ -21,7 +20,7 @@ func TestSingleNodeIsLinearizable(t *testing.T) {
 // linearizable, and the checker must detect that within a few seeds.
 func TestReplicasAreNotLinearizable(t *testing.T) {
 	s := Standard()
-	s.Linearizable, s.Core.MaxRelease = true, release.V050 // without relays, which heal many partitions
+	s.Linearizable = true
 	swept := RunSweep(t.Context(), s, lab.SweepOptions{First: 1, Last: 20, Workers: 2})
 	violated := 0
 	for _, f := range swept.Failures {

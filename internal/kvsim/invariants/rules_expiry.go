@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
-	"github.com/sequitur-kv/sequitur/core/hlc"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -33,19 +31,9 @@ var _ = define(harness.ExpiryRules, workloadRule{
 	},
 })
 
-// expiredFor returns the time up to which keys have expired for the holder of a token. Until the upgrade to 0.7.0, that is
-// its hybrid time.
-func (r *run) expiredFor(token *causal.Context) hlc.Time {
-	if r.Known.Newest.MinRelease < release.V070 {
-		return token.Clock
-	}
-	return token.ReachedTime()
-}
-
-// recordsExpiry reports whether the token of a response shows that the write w has expired. In a run with an upgrade, the
-// response may be from before it.
-func (r *run) recordsExpiry(token *causal.Context, w *harness.Write) bool {
-	return w.Expires() <= token.Clock && (r.Cluster.Upgrades || w.Expires() <= r.expiredFor(token))
+// recordsExpiry reports whether the token of a response shows that the write w has expired.
+func recordsExpiry(token *causal.Context, w *harness.Write) bool {
+	return w.Expires() <= min(token.Clock, token.ReachedTime())
 }
 
 var _ = define(harness.ExpiryRules, workloadRule{
@@ -61,7 +49,7 @@ var _ = define(harness.ExpiryRules, workloadRule{
 		if w == nil || harness.EquivalentReadStatus(o.Response.Status, o.Response.Value) != wire.StatusFound {
 			return nil
 		}
-		if at := w.Expires(); at == 0 || at > r.expiredFor(&r.opStates[o.Number].Need) {
+		if at := w.Expires(); at == 0 || at > r.opStates[o.Number].Need.ReachedTime() {
 			return nil
 		}
 		return fmt.Errorf("a read of %s returned %s, although its token has passed the expiry time of that value", w.Key, w.Order.Dot)

@@ -63,7 +63,7 @@ var _ = define(harness.ListingsRules, workloadRule{
 				return fmt.Errorf("a page shows a value of %q that was never written, or has the wrong expiry time", l.key)
 			}
 			listsValues := r.plan[o.Number].Kind != listChanges && !r.plan[o.Number].OmitValues
-			if at := l.w.Expires(); at != 0 && at <= r.expiredFor(&r.opStates[o.Number].Need) && listsValues {
+			if at := l.w.Expires(); at != 0 && at <= r.opStates[o.Number].Need.ReachedTime() && listsValues {
 				return fmt.Errorf("a page shows %s, although the request's token has passed its expiry time", l.key)
 			}
 		}
@@ -180,7 +180,7 @@ var _ = define(harness.ListingsRules, workloadRule{
 			if at := r.KeyIndex(key); shown == nil && least != nil && len(r.Known.Collected[at]) == 0 &&
 				!slices.ContainsFunc(r.Known.ByKey[at], func(dot causal.Dot) bool {
 					w := r.Known.LookupWrite(dot)
-					gone := w.Deleted || w.Expires() != 0 && r.recordsExpiry(o.Token, w)
+					gone := w.Deleted || w.Expires() != 0 && recordsExpiry(o.Token, w)
 					return gone && w.Order.Compare(least.Order) >= 0 && covers(w)
 				}) {
 				return fmt.Errorf("a page omits %s, but its token covers no deletion after %s", key, least.Order.Dot)

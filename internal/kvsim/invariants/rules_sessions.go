@@ -146,7 +146,7 @@ var _ = define(harness.SessionsRules, workloadRule{
 			want.Merge(w.Context)
 			if r.IsExpiredResponse(o.Response) {
 				want.Clock = max(want.Clock, w.Expires())
-				if !r.recordsExpiry(o.Token, w) {
+				if !recordsExpiry(o.Token, w) {
 					return fmt.Errorf("the response found %s expired, but its token does not record that", w.Order.Dot)
 				}
 			}

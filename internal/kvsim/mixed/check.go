@@ -56,7 +56,6 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 		call.LostAt = r.lostAt(i).Duration()
 		call.LostKeys = r.lostKeys(call)
 		call.Unlogged = r.isUnlogged(i)
-		call.BeforeUpgrade = r.wasBeforeUpgrade(netsim.Time(call.Returned))
 	}
 	r.log.ClockErrors = faults.OutvotedClockErrors(r.faults, r.Nodes, r.toleratedClocks())
 	v := r.checkFallbacks()

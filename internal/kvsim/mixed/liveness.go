@@ -79,7 +79,6 @@ func (r *run) checkLiveness() *oracle.Violation {
 				call.Name, r.Names[first.Node], recoveryTime)}
 		case !isFinal, r.HasHitLowLimit(first.At):
 		case request.Kind == workload.Wait && r.isLeaseProlonged(call.Invoked):
-		case r.log.Attempts[last].Request.Quorum && r.HasOldNode(): // the previous release has no strong reads
 		default:
 			return &oracle.Violation{Rule: liveness.Name, Call: last, Explanation: fmt.Sprintf(
 				"%s did not succeed at %s after the faults had ended (disks or nodes lost: %d)",

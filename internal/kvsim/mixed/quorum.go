@@ -62,7 +62,7 @@ func (r *run) MayStayBroken(node int) bool {
 
 // toleratedClocks returns the number of wrong clocks that were a minority of the members throughout the run.
 func (r *run) toleratedClocks() int {
-	if r.Cluster.Upgrades || r.Nodes > netsim.MaxNodes { // earlier formats trust every clock; nodes on one host share theirs
+	if r.Nodes > netsim.MaxNodes { // nodes on one host share theirs
 		return 0
 	}
 	members := r.Nodes

@@ -56,9 +56,6 @@ func (s Scenario) clientOptions(seed netsim.Seed) (o workload.Options) {
 		o.LeavesQueues = true
 		o.OmitsGeneratedIDs = rare.briefWindow != 0 // even a coordinator's own retries could outlive their records
 	}
-	if o.Authentication == workload.Securing && slices.Contains(s.Modifiers, "upgrade") {
-		o.Authentication = workload.Authenticated // nodes send no credentials before the upgrade (§30)
-	}
 	if s.Securing {
 		o.Authentication = workload.Securing
 	}

@@ -33,7 +33,6 @@ func TestRareAreasAreReached(t *testing.T) {
 		{"replay of a previous value", six, []string{Revisions}, hasCall(replaysPreviousValue)},
 		{"previous value above the limit", three, []string{Revisions}, hasCall(exceedsPreviousLimit)},
 		{"child of several keys", six, []string{Revisions}, hasCall(func(c oracle.Call) bool { return slices.Contains(c.Listed, "n") })},
-		{"refusal before the upgrade", three, []string{Revisions, "upgrade"}, hasCall(isRefusedBeforeUpgrade)},
 		{"leaving a queue", three, []string{RareRequests}, hasLeftQueue},
 		{"expired decision", six, []string{RareRequests, harness.RareBranches}, hasExpiredDecision},
 		{"repair of a counter or set", three, []string{RareRequests, harness.Rollback}, hasRepairedCounterOrSet},
@@ -68,10 +67,6 @@ func replaysPreviousValue(c oracle.Call) bool { return c.Replayed && c.Results[0
 func exceedsPreviousLimit(c oracle.Call) bool {
 	return c.Status == oracle.Failed && len(c.Changes) == 1 && c.Changes[0].If == oracle.Always &&
 		len(c.Results[0].Value) == oracle.MaxPrevious+1
-}
-
-func isRefusedBeforeUpgrade(c oracle.Call) bool {
-	return c.BeforeUpgrade && c.Status == oracle.Rejected && oracle.NeedsUpgrade(c.Changes)
 }
 
 func hasRejectionForBudget(r *run) bool {

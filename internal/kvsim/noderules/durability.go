@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/codec"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -49,7 +48,7 @@ var _ = define(harness.DurabilityRules, harness.Rule{
 		if s.Input.Disk == core.DiskFree || s.Input.Full || s.Durable < s.Position { // in the last case the disk may hang
 			return nil
 		}
-		if c := s.Machine.Configuration(); c == nil || c.MinRelease < release.V060 {
+		if s.Machine.Configuration() == nil {
 			return nil
 		}
 		for _, heartbeat := range harness.SentBodies[*wire.Heartbeat](r) {

@@ -25,7 +25,6 @@ var (
 
 	ruleRises    = Rule{"oracle.revisions_rise", "a write gets a higher revision than each write of its key that it must see"}
 	ruleRevision = Rule{"oracle.revision_names_write", "a read, a listing, an event and a condition find the revision of the value's write"}
-	ruleUpgrade  = Rule{"oracle.features_follow_upgrade", "revisions, previous values and directory listings begin with the upgrade"}
 )
 
 // Rules returns all rules.
@@ -33,7 +32,7 @@ func Rules() []Rule {
 	return []Rule{
 		ruleWritten, ruleRejected, ruleResponse, ruleCommitted, ruleOnce,
 		ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable,
-		ruleCausal, ruleRises, ruleRevision, ruleUpgrade,
+		ruleCausal, ruleRises, ruleRevision,
 	}
 }
 
@@ -81,7 +80,7 @@ func Check(h *History) *Violation {
 	a.groupCallsIntoEvents()
 	for _, step := range []func() *Violation{
 		a.checkResponses, a.checkIdempotency, a.checkExpiryTimes, a.checkVisibility, a.checkConvergence, a.checkChildren,
-		a.checkFeatures, a.checkRevisions, a.checkSerializability, a.checkCausalOrder,
+		a.checkRevisionsArePresent, a.checkRevisions, a.checkSerializability, a.checkCausalOrder,
 	} {
 		if v := step(); v != nil {
 			return v

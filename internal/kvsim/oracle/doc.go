@@ -41,7 +41,7 @@
 //	expiry.go      when values expire, and updates of counters and sets that do
 //	loss.go        commands that are retried after they were lost with their disks
 //	page.go        pages and directory listings
-//	revision.go    revisions, and the features that need an upgrade
+//	revision.go    revisions
 //	serial.go      strict serializability of commands and strong reads, with package linearize
 //	exact.go       its model of a key that only commands write
 //	causal.go      one order of resets for all sessions, with package checker

@@ -68,9 +68,7 @@ type Call struct {
 	LostKeys []string
 	// Imported is the revision in the backup if the call stands for an import, and otherwise zero.
 	Imported uint64
-	// BeforeUpgrade is true if the minimum release was below 0.7.0 until the call returned.
-	BeforeUpgrade bool
-	// ExpectsRevisions is true if the call asks for revisions, and began after all nodes had enabled them.
+	// ExpectsRevisions is true if the call asks for revisions.
 	ExpectsRevisions bool
 }
 

@@ -114,8 +114,7 @@ func (c *Call) numberOnStream() uint64 {
 	return number
 }
 
-// sameResponse reports whether two calls have the same outcome and the same results, in any order. One from before the
-// upgrade has no revisions.
+// sameResponse reports whether two calls have the same outcome and the same results, in any order.
 func (a *historyChecker) sameResponse(first, retry *Call) bool {
 	if a.mayReplayLaterValue(retry) {
 		return first.Status == Failed && first.Results[0].Key == retry.Results[0].Key

@@ -141,32 +141,25 @@ func (m *serialModel) stepRevisions(s *serialState, o *serialOp) bool {
 	return true
 }
 
-// checkFeatures checks that a cluster refuses the features of release 0.7.0 before its upgrade, and reports all
-// revisions afterwards.
-func (a *historyChecker) checkFeatures() *Violation {
+// checkRevisionsArePresent checks that each call that asks for revisions gets them.
+func (a *historyChecker) checkRevisionsArePresent() *Violation {
 	for i := range a.Calls {
 		c := &a.Calls[i]
-		if c.BeforeUpgrade && c.Status.Definite() && (c.Delimiter != "" || NeedsUpgrade(c.Changes)) {
-			return a.violation(ruleUpgrade, i, "was executed before the cluster was upgraded")
-		}
 		for _, r := range c.Results {
 			hasVersion := r.Existed
 			if c.Changes != nil && c.Status != Failed {
 				hasVersion = r.Existed || !slices.Contains([]Action{Verify, Delete, Touch}, c.change(r.Key).Action)
 			}
-			switch {
-			case c.BeforeUpgrade && r.Revision != 0:
-				return a.violation(ruleUpgrade, i, "got a revision of %s before the cluster was upgraded", r.Key)
-			case a.FirstAttempt(c).ExpectsRevisions && c.ExpectsRevisions && hasVersion && r.Revision == 0:
-				return a.violation(ruleUpgrade, i, "got no revision of %s", r.Key)
+			if c.ExpectsRevisions && hasVersion && r.Revision == 0 {
+				return a.violation(ruleRevision, i, "got no revision of %s", r.Key)
 			}
 		}
 	}
 	return nil
 }
 
-// NeedsUpgrade reports whether a write with these changes needs the minimum release 0.7.0.
-func NeedsUpgrade(changes []Change) bool {
+// UsesRevisions reports whether a change has a revision as its condition, or asks for the previous value.
+func UsesRevisions(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool { return c.If == IfRevision || c.Previous })
 }
 

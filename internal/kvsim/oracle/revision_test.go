@@ -21,7 +21,6 @@ func revisionCases() []testCase {
 	expiring.TTL = time.Second
 	restored := history(send(1, put("k", put2)).ends(Unknown).with(func(c *Call) { c.Imported = 9 }), command(put("k", put1), 5))
 	restored.AwaitsImports = true
-	early := func(c *Call) { c.BeforeUpgrade = true }
 	return []testCase{
 		{name: "an old revision of the same value fails",
 			history: history(create(5), command(deletion, 6), create(7), renew(1, 5).failsOn(put1).revision(7), renew(1, 7).revision(8))},
@@ -44,9 +43,7 @@ func revisionCases() []testCase {
 		{name: "reads disagree on the revision of an unanswered write", rule: ruleRevision,
 			history: history(create(0).ends(Unknown), read(1, "k", put1).revision(5), read(2, "k", put1).revision(6))},
 		{name: "a replay has another revision", rule: ruleOnce, history: history(create(5).id("x"), create(6).id("x").with(replayed))},
-		{name: "a revision is missing", rule: ruleUpgrade, history: history(create(0).with(func(c *Call) { c.ExpectsRevisions = true }))},
-		{name: "a revision before the upgrade", rule: ruleUpgrade, history: history(create(5).with(early))},
-		{name: "a condition before the upgrade", rule: ruleUpgrade, history: history(create(0), renew(1, 5).with(early))},
+		{name: "a revision is missing", rule: ruleRevision, history: history(create(0).with(func(c *Call) { c.ExpectsRevisions = true }))},
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hidden"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -131,9 +130,6 @@ func (s *stepChecker) checkDisowned(m *wire.Message) error {
 	case *wire.Forward:
 		step := stepOf(body)
 		s.noteCoordinatorPhase(body, step)
-		if step != nil && step.Kind == hidden.Commit && s.Configuration.MinRelease < release.V060 {
-			return fmt.Errorf("%s sends a step that release 0.5.0 cannot read, before the upgrade", s.Incarnation)
-		}
 		// A command can return to the node that has passed it on, which may then log it and still repeat the old message.
 		if id := (commandID{m.To, body.Counter}); body.If.Asked && !s.passedOn[id] {
 			setEntry(&s.passedOn, id, true)

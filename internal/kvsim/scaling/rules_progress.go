@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -63,7 +62,7 @@ var isComplete = harness.Rule{
 		"A shard may lack owners, or keep a draining one, only if no spare is left.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		c := r.Known.Newest
-		if c == nil || c.MinRelease < release.V070 {
+		if c == nil || c.AwaitsUpgrade() {
 			return nil
 		}
 		want := replicaCount(r, c)

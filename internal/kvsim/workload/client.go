@@ -193,7 +193,7 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 		Strong:           t.Quorum && t.Kind == Read,
 		Final:            c.plan[t.operation].At >= c.log.Phases.Settled,
 		Delimiter:        t.Delimiter,
-		ExpectsRevisions: c.log.Cluster.HasRevisions(),
+		ExpectsRevisions: true,
 	}
 	if t.Stream && t.id != "" {
 		call.Stream = t.id[:strings.LastIndexByte(t.id, '.')]
@@ -295,9 +295,6 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 			c.sent[t.ID] = t
 		}
 	case t.Kind == List, t.Kind == Watch:
-		if !c.log.Cluster.HasRevisions() {
-			t.Delimiter = "" // httpnode refuses it, so it never reaches the machine
-		}
 		t.Keys = t.ListedKeys()
 	case t.Kind == Snapshot:
 		t.Keys = Keys()

@@ -52,7 +52,7 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 			write.Changes = append(write.Changes, encodeChange(&call.Changes[i]))
 		}
 		c := &write.Changes[0]
-		hasOptions := c.Lease != 0 || c.KeepTTL || oracle.NeedsUpgrade(call.Changes)
+		hasOptions := c.Lease != 0 || c.KeepTTL || oracle.UsesRevisions(call.Changes)
 		switch single := call.ID == "" && !call.RequireQuorum && len(write.Changes) == 1 && !hasOptions; {
 		case single && c.Action == wire.Put:
 			r.Op = wire.OpPut
@@ -174,11 +174,6 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 				result.Expires = time.UnixMilli(e.Expires.Millis()).Sub(start)
 			}
 			call.Results = append(call.Results, result)
-		}
-	}
-	for i := range call.Results {
-		if op != wire.OpChange && !call.ExpectsRevisions { // httpnode omits these timestamps until the upgrade
-			call.Results[i].Revision = 0
 		}
 	}
 }

@@ -21,8 +21,6 @@ type Cluster interface {
 	Replicas(key string) (nodes []int, multiRegion bool)
 	// DeadlineTime returns the time that a node offers for deadlines, or zero.
 	DeadlineTime(node int) int64
-	// HasRevisions reports whether all nodes have enabled revisions and directory listings.
-	HasRevisions() bool
 	// IsRunning reports whether a node accepts connections.
 	IsRunning(node int) bool
 	// MayStayBroken reports whether a node is outside the core of a service run, whose faults have not ended.

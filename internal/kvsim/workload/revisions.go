@@ -47,7 +47,7 @@ func bytesOf(planned string) string {
 }
 
 // UsesRevisions reports whether the request is one of those that Shape.Revisions adds.
-func (r *Request) UsesRevisions() bool { return r.Delimiter != "" || oracle.NeedsUpgrade(r.Changes) }
+func (r *Request) UsesRevisions() bool { return r.Delimiter != "" || oracle.UsesRevisions(r.Changes) }
 
 // addRevisionOptions varies a change of the operation with the given name.
 func (g *generator) addRevisionOptions(c *oracle.Change, name string) {

@@ -79,7 +79,7 @@ var storePolicies = []packagePolicy{
 			"./core/...", "./httpnode/backup", "./httpnode/internal/budget", "./internal/auth",
 			"./internal/base/outbox", "./internal/base/bytesvalue", "./internal/base/cookie",
 			"./internal/base/diskcheck", "./internal/base/timestamp", "./httpnode/internal/peers",
-			"./internal/planapi", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch",
+			"./internal/migrate", "./internal/planapi", "./internal/recording", "./httpnode/internal/fastpath", "./httpnode/internal/fetch",
 			"./httpnode/internal/socket", "./httpnode/internal/watch", "./internal/base/logbuf",
 			"./internal/base/steptime", "./internal/base/words", router, metrics,
 		},
@@ -133,7 +133,7 @@ var storePolicies = []packagePolicy{
 		// Its tests read the alert rules, and simulate a slow disk.
 		testAllow: []string{
 			"./client/storetest", "./internal/test/api", "./internal/test/nodeproc", "./internal/test/relay",
-			"./internal/recording", "go.yaml.in/yaml/v3", pebble,
+			"./internal/migrate", "./internal/recording", "go.yaml.in/yaml/v3", pebble,
 		},
 	},
 	{packages: "./internal/auth"},
