@@ -250,7 +250,7 @@ paths:
       operationId: putBytes
       tags: [keys]
       summary: Write the body and its content type to a key.
-      description: The options are those of `putKey`. This path requires that all members run release 0.7.0.
+      description: The options are those of `putKey`.
       security: [{secret: [write]}, {}]
       parameters: *putParameters
       requestBody: &bytesBody
@@ -298,14 +298,14 @@ paths:
           x-only: page
           description: >-
             Return the keys that contain this text after the prefix as child prefixes, which end with it. Children count
-            towards `limit`, and `after` skips the whole child that it names. Requires that all members run release 0.7.0.
+            towards `limit`, and `after` skips the whole child that it names.
           schema: {type: string}
         - name: partial
           in: query
           x-only: page
           description: >-
             Also read from replicas that may lack writes because their disk or memory is full. The page is marked as
-            torn. Ignored with a quorum. Requires that all members run release 0.7.0.
+            torn. Ignored with a quorum.
           schema: {type: boolean}
         - {name: after, in: query, x-only: page, description: Return only keys after this one., schema: {type: string}}
         - name: after-prefix
@@ -333,7 +333,7 @@ paths:
           in: query
           description: >-
             Keys to read as one consistent snapshot, or to watch instead of a prefix. In a read, it can be combined
-            only with `quorum` and `session`. A watch requires that all members run release 0.7.0.
+            only with `quorum` and `session`.
           schema: {type: array, items: {type: string}}
         - {name: quorum, in: query, x-only: page, schema: {$ref: "#/components/schemas/Quorum"}}
         - name: session
@@ -491,7 +491,7 @@ paths:
       summary: Watch more keys than fit into a URL.
       description: >-
         The response is the stream of `listKeys` with `key`. The request writes nothing, and its body may have up to
-        2 MiB. Unknown fields and parameters are rejected with 400. It requires that all members run release 0.7.0.
+        2 MiB. Unknown fields and parameters are rejected with 400.
       security: [{secret: [read]}, {}]
       parameters:
         - {name: values, in: query, description: Whether to include values. The default is true., schema: {type: boolean}}
@@ -1077,8 +1077,7 @@ paths:
         - name: Prefer
           in: header
           description: >-
-            With idempotency-records and without a prefix, the stream includes those records and has format 4, once all
-            members run 0.6.0.
+            With idempotency-records and without a prefix, the stream includes those records and has format 4.
           schema: {type: string}
       responses:
         "200":
@@ -1209,7 +1208,7 @@ components:
       description: The entity tag of the value, in quotes.
       schema: {type: string}
     Revision:
-      description: The revision of the value that was found, or of the write. Absent until all members run release 0.7.0.
+      description: The revision of the value that was found, or of the write.
       schema: {type: string, pattern: "^[0-9]{20}$"}
     SetCookie:
       description: Adds the response's token to the session cookies, and removes the tokens that it covers.
@@ -1441,8 +1440,7 @@ components:
       type: boolean
       description: >-
         If true, a quorum must commit a write, and a read includes all committed writes. Without a quorum,
-        the request is rejected with 503 and has no effect. It cannot be combined with `w=1`. Release 0.4.0
-        rejects this option with 400, and 0.5.0 ignores it in the GET of a key.
+        the request is rejected with 503 and has no effect. It cannot be combined with `w=1`.
     ForeignQuorum:
       type: string
       description: Another database's option for a current read. It counts as `quorum=true`, unless its value is one like `off`, `eventual` or `LOCAL_ONE`.
@@ -1466,14 +1464,14 @@ components:
       maximum: 9007199254740991
       description: The minimum or maximum value that the counter may have after the addition.
     Elements: {type: array, items: {$ref: "#/components/schemas/Value"}, description: Elements of a set. Removals are applied before insertions.}
-    Removed: {type: integer, description: How many distinct elements of `remove` were in the set. Release 0.4.0 omits it.}
+    Removed: {type: integer, description: How many distinct elements of `remove` were in the set.}
     KeepTTL: {type: boolean, description: "The key keeps its expiry time, and `ttl` applies only if it has none. Requires a quorum."}
     Touch: {type: boolean, description: "Makes an existing key expire after `ttl`, and keeps its value. Requires a quorum."}
     Refresh: {type: boolean, description: "Restarts the `ttl` of a counter or set, which otherwise applies only if the key has none."}
     Revision:
       type: string
       pattern: "^[0-9]{20}$"
-      description: "Identifies a write of a key, and rises with each of its commands. Requires `Prefer: revisions`, and release 0.7.0 on all members."
+      description: "Identifies a write of a key, and rises with each of its commands. Requires `Prefer: revisions`."
     IfRevision: {type: string, description: The key must exist and have this revision. Requires a quorum and the read permission.}
     Previous:
       type: boolean
@@ -1691,12 +1689,12 @@ components:
         message: {$ref: "#/components/schemas/Message"}
         address: {$ref: "#/components/schemas/Address"}
         cluster: {type: string, description: The cluster id. Empty until the cluster has bootstrapped.}
-        repeat-window-seconds: {type: integer, description: How long idempotency keys are remembered. Absent before 0.4.0.}
-        min-release: {type: string, description: The oldest release that a member may run. Absent before 0.6.0.}
+        repeat-window-seconds: {type: integer, description: How long idempotency keys are remembered.}
+        min-release: {type: string, description: The oldest release that a member may run.}
         restored: {type: boolean, description: Present if the cluster comes from the backup or the recovery of a whole cluster.}
         multi-region-shards:
           type: array
-          description: The shards whose replicas are in more than one region. Absent before 0.6.0.
+          description: The shards whose replicas are in more than one region.
           items: {$ref: "#/components/schemas/ShardId"}
         nodes:
           type: array
