@@ -13,7 +13,7 @@ import (
 // primaryFields lists, by type, the fields of a machine that cannot be derived from other fields, because they record
 // events or information from peers. A new field needs either an entry here or a consistency check next to its type.
 var primaryFields = map[string][]string{
-	"placement":         {"nodeEnv", "configuration", "adoptedAt", "detector", "monitor", "monitorEpoch", "serial"},
+	"placement":         {"nodeEnv", "configuration", "adoptedAt", "detector", "monitor", "serial"},
 	"waitingCalls":      {"values"},
 	"advertisedVector":  nil,
 	"replicationStream": nil,
