@@ -177,8 +177,7 @@ func (cv *coldValues) Fetch(sibling view.IncarnationID, key string) uint64 {
 	return counter
 }
 
-// isFetch reports whether f is from Fetch: a plain read for which there is no request. Release 0.6.0 serves it like any
-// other read.
+// isFetch reports whether f is from Fetch: a plain read for which there is no request.
 func isFetch(f *wire.Forward) bool {
 	return f.Request == 0 && f.Counter&unreservedFlag != 0 && f.Final && f.Op == wire.OpGet && !f.If.Asked
 }

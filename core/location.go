@@ -15,7 +15,7 @@ func (pl *placement) isLocationReported() bool {
 // affinity returns the affinity between two members of the configuration log.
 func (pl *placement) affinity(a, b consensus.ID) int {
 	c := pl.configuration
-	if !c.HasLocations() && !c.HasHosts() { // as long as members may run 0.4.0, which rejects an extra voter
+	if !c.HasLocations() && !c.HasHosts() {
 		return 0
 	}
 	var unknown view.Member

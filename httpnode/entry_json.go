@@ -62,8 +62,8 @@ func bufferOrWriteEntry(w io.Writer, buf []byte, e *wire.Entry, fields entryFiel
 	return fields.appendEnd(buf, e)
 }
 
-// prefersTags reports whether r has the header "Prefer: tags" (RFC 7240). It is not a query parameter because release
-// 0.4.0 rejects unknown ones, and not the default because it costs a hash of each value for each watcher.
+// prefersTags reports whether r has the header "Prefer: tags" (RFC 7240). Tags are not the default, because
+// they cost a hash of each value for each watcher.
 func prefersTags(r *http.Request) bool { return prefers(r, "tags") }
 
 // prefers reports whether the header Prefer of r has the given preference.

@@ -135,8 +135,8 @@ func (d *dataSizes) stagingAt(member *memoryReport, slots *shard.Set) (most uint
 	return most
 }
 
-// dataSizes returns the size of each slot, according to its owners. If only owners of release 0.6.0 report a slot, all
-// of it counts as fixed.
+// dataSizes returns the size of each slot, according to its owners. If none of them reports the fixed part of a
+// slot, all of it counts as fixed.
 func (s *memorySurvey) dataSizes() *dataSizes {
 	sizes := new(dataSizes)
 	for i := range s.configuration.Shards {

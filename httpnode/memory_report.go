@@ -24,7 +24,6 @@ type memoryReport struct {
 	Backup     *slotSizes `json:"backup,omitempty"` // the backup that the member is restoring
 	BackupKeys uint64     `json:"backup-keys,omitempty"`
 
-	// Release 0.6.0 omits the following fields.
 	Ejects      bool        `json:"ejects,omitempty"`
 	FixedData   *slotSizes  `json:"fixed-data,omitempty"`   // the part of Data that no node can eject
 	FixedBackup *slotSizes  `json:"fixed-backup,omitempty"` // the same for Backup

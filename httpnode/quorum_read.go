@@ -10,8 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// committedField confirms that a read was linearizable. Nodes of release 0.5.0 ignore quorum=true in a GET, so a client
-// must look for it.
+// committedField confirms that a read was linearizable. A proxy may drop quorum=true, so a client must look for it.
 const committedField = `,"committed":true`
 
 // quorumHeader marks the response to a plain read at a node that has no quorum.

@@ -12,8 +12,8 @@
 // over time could let two clusters form. The mismatch is reported instead. An existing cluster may be found under any
 // name.
 //
-// Release 0.6.0 cannot decode hosts, and the nodes do not know each other's releases yet. Since its challenges are odd,
-// a node with a host requests those of its peers with an even one. A vote has hosts only if all members have sent theirs.
+// A node with a host requests those of its peers with an even challenge, since release 0.7.0 sends its host only then.
+// A vote has hosts only if all members have sent theirs.
 package forming
 
 import (
@@ -78,8 +78,7 @@ func New(self view.InitialMember, addresses []string, shardCount int, voted view
 // Peers returns the sorted addresses of all initial members, including this node.
 func (f *Bootstrapper) Peers() []string { return f.view }
 
-// ExtendWelcome sets the fields of w that only a bootstrap needs, unless the node is joining a cluster, whose members may
-// run release 0.4.0.
+// ExtendWelcome sets the fields of w that only a bootstrap needs, unless the node is joining a cluster.
 func (f *Bootstrapper) ExtendWelcome(w *wire.Welcome) {
 	if self := &f.peers[f.self].member; f.JoinStatusMessage() == "" {
 		w.Location = self.Location

@@ -66,7 +66,7 @@ func latestOfStream(key string, ttl uint32, lookup func(key string) *store.Versi
 	if record.IsTransaction {
 		record.Result = detachDecision(record.Result)
 	}
-	record.Earlier = 0 // release 0.6.0 cannot read it
+	record.Earlier = 0 // a backup does not hold it
 	v.Key = key
 	v.Value = record.Encode()
 	return v

@@ -13,7 +13,7 @@ import (
 type ID [12]byte
 
 // IDOf returns the ID of a write whose smallest key is key and whose idempotency key is id, if its client has no name.
-// Release 0.4.0 uses it for all clients.
+// Release 0.4.0 used it for all clients.
 func IDOf(key, id string) (hash ID) {
 	sum := sha256.Sum256(append(codec.AppendString(make([]byte, 0, 128), key), id...))
 	return ID(sum[:])
@@ -29,7 +29,7 @@ func ClientIDOf(client, key, id string) ID {
 }
 
 // Digest is the cryptographic fingerprint of a write. It distinguishes a retry from a different write with the same ID.
-// It is zero in what release 0.4.0 has written or may have to read, which has only the checksum that PrintOf returns.
+// It is zero in what release 0.4.0 has written, which has only the checksum that PrintOf returns.
 type Digest [16]byte
 
 // DigestOf returns the digest of changes.
@@ -44,7 +44,7 @@ func (d Digest) Contradicts(other Digest) bool {
 	return d != other && d != Digest{} && other != Digest{}
 }
 
-// PrintOf returns a checksum of changes, which release 0.4.0 uses instead of a Digest.
+// PrintOf returns a checksum of changes, which release 0.4.0 used instead of a Digest.
 func PrintOf(changes []wire.Change) uint32 {
 	var buf [smallChanges]byte
 	return uint32(xxhash.Sum64(encodeChanges(buf[:0], changes)))

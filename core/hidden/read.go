@@ -19,7 +19,7 @@ type Query struct {
 	Renews bool
 	// Prefix applies to a query without keys, which waits for the transactions that have locked keys with this prefix.
 	Prefix string
-	// After and End limit these keys further, as in a store.Range. Release 0.6.0 cannot read them.
+	// After and End limit these keys further, as in a store.Range.
 	After, End string
 }
 

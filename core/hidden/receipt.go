@@ -58,7 +58,7 @@ func AppendReceipt(buf []byte, r *Receipt) []byte {
 func appendReceiptBody(buf []byte, r *Receipt) []byte {
 	buf = codec.AppendUint(appendFingerprint(buf, r.Print, r.Digest, false), uint64(r.Clock))
 	buf = codec.AppendBool(wire.AppendEffect(buf, &r.Effect), r.Large)
-	if r.Effect.Revision != 0 { // release 0.6.0 ignores it in a record from a backup
+	if r.Effect.Revision != 0 {
 		buf = codec.AppendUint(buf, uint64(r.Effect.Revision))
 	}
 	return buf

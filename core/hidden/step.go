@@ -25,8 +25,8 @@ const (
 	Transact // applies Changes atomically, and returns the decision
 	Lock     // stores Changes as intents, and returns a wire.Outcome
 	Resolve  // like Settle, for the intents that Lock has stored on Keys
-	Read     // reads Keys, and returns a wire.ListingPart and a Reading. It travels as an OpGet, from release 0.6.0 on
-	Commit   // like Transact, for an attempt that has locked its other keys in one other shard; from release 0.6.0 on
+	Read     // reads Keys, and returns a wire.ListingPart and a Reading. It travels as an OpGet
+	Commit   // like Transact, for an attempt that has locked its other keys in one other shard
 	Release  // lets the records of Releases expire at Deadline; from release 0.7.0 on
 )
 
@@ -44,24 +44,23 @@ type Step struct {
 	Print  uint32 // Apply, Transact
 	Digest Digest // Apply, Transact
 	Brief  bool   // Apply, Transact: the record is kept for a short time, since no application has chosen its ID
-	OldID  ID     // Apply, with a Digest: the ID that release 0.4.0 gives the write, if that differs
-	Sender Sender // Apply, Transact, Decide: with an idempotency key, once the cluster's minimum release is 0.6.0
+	OldID  ID     // Apply, with a Digest: the ID that release 0.4.0 gave the write, if that differs
+	Sender Sender // Apply, Transact, Decide: with an idempotency key
 
-	// KnowsStreams is set in a brief Apply, Transact or Decide if its coordinator knows that the cluster's minimum
-	// release is 0.6.0. Only such a step can have a Call, and it then needs no Sender.
+	// KnowsStreams is set in a brief Apply, Transact or Decide, because release 0.7.0 requires it.
+	// Only such a step can have a Call, and it then needs no Sender.
 	KnowsStreams bool
 	Call         StreamCall
 
-	// The following fields, and Call.End, need the minimum release 0.7.0.
 	Deadline int64                // with a Call that has an end, and in a Release: see wire.Write. It is never after that end
 	Account  store.Account        // Apply, Transact, Decide: the client whose share of the budget the record uses
 	Releases []wire.StreamRelease // Release
 
 	Attempt Attempt  // all but Decide and Finish; Apply has only its Time, and only as a command with an ID
 	Waits   bool     // Lock: wait for a locked key instead of returning StatusBusy. Commit: wait briefly
-	Senior  bool     // Lock, with Waits: go ahead of other commands; needs the minimum release 0.6.0
+	Senior  bool     // Lock, with Waits: go ahead of other commands
 	At      hlc.Time // Settle, Resolve: the commit timestamp; zero if the attempt aborted
-	Here    bool     // used only by release 0.4.0
+	Here    bool     // unused, but part of the encoding
 
 	// Proposal is set in a Decide, where the verdict Undecided requests a fence that aborts its attempt. In a Commit, it
 	// has only the locked Keys in ascending order, with their Outcome and Large.
@@ -102,7 +101,7 @@ func (s *Step) Encode() []byte {
 		if s.Digest != (Digest{}) {
 			buf = append(buf, s.OldID[:]...)
 		}
-		if s.Attempt.Time != 0 { // release 0.4.0 cannot read it
+		if s.Attempt.Time != 0 {
 			buf = codec.AppendUint(buf, uint64(s.Attempt.Time))
 		}
 	case Prepare:

@@ -53,8 +53,8 @@ func (s *State) Count(texts [][]byte) int {
 	return values
 }
 
-// array returns the set as JSON text. Until the set has an insertion from after the upgrade, the array has all
-// spellings, so that it is the same at replicas that run release 0.4.0.
+// array returns the set as JSON text. A set that only release 0.4.0 has written keeps all spellings, as it
+// did then.
 func (s *State) array() []byte {
 	text := append(make([]byte, 0, s.textSize()+len(s.Elements)+len("[]")), '[')
 	byValue, shown := s.hasTimes(), make(map[string]bool)

@@ -41,7 +41,7 @@ type Query struct {
 	Least  *causal.Context // if not nil: the changes must cover at least this context
 	Since  *WatchPosition  // if not nil: return the changes since then, including deletions; After, Limit and Bytes are ignored
 
-	// End and Reverse must not be combined with Keys or Since, and need the minimum release 0.6.0.
+	// End and Reverse must not be combined with Keys or Since.
 	End     string // if not empty, only keys less than this one
 	Reverse bool   // descending order
 

@@ -21,10 +21,9 @@ const (
 // therefore proceed in several ranges of slots at once. Any other query has a single range.
 //
 // The parts of different ranges may be added in any order, since they have no keys in common. The exception is the
-// dropped tombstones, or the expired keys of an owner of release 0.6.0, which the last range lists for all slots. They
-// are accepted only once the other ranges are finished, or a deletion could follow a newer write of its key. The last
-// part of a resumed scan is even requested after them, since the owner may drop a tombstone before it serves the range
-// of its key.
+// dropped tombstones, which the last range lists for all slots. They are accepted only once the other ranges are
+// finished, or a deletion could follow a newer write of its key. The last part of a resumed scan is even requested after
+// them, since the owner may drop a tombstone before it serves the range of its key.
 type scan struct {
 	ranges       []*slotRange // those that are unfinished
 	parts, slots int          // received and completed so far

@@ -63,13 +63,13 @@ type Version struct {
 // Flags of an encoded version, in the byte that follows its causal context.
 const (
 	flagDeleted = 1 << iota
-	flagExpires // a TTL follows; older releases reject this flag
+	flagExpires // a TTL follows
 	flagsEnd
 
-	flagMetadata = flagsEnd // versions only: metadata follows, possibly empty; releases before 0.4.0 reject this flag
+	flagMetadata = flagsEnd // versions only: metadata follows, possibly empty
 )
 
-// HasMetadataOrSystemKey reports whether v has metadata or a system key, and so requires release 0.4.0 or later.
+// HasMetadataOrSystemKey reports whether v has metadata or a system key.
 func (v *Version) HasMetadataOrSystemKey() bool { return len(v.Notes) > 0 || shard.IsSystemKey(v.Key) }
 
 // Clock returns the timestamp of the write.

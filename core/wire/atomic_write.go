@@ -414,8 +414,7 @@ func hasRevision(e Effect) bool { return e.Revision != 0 }
 // Failed reports whether the change failed.
 func (e *Effect) Failed() bool { return e.Status == StatusUnmet || e.Status == StatusUnfit }
 
-// AppendOutcome appends the encoding of o. Any revisions come last, where release 0.6.0 ignores them if it replays a
-// record from a backup.
+// AppendOutcome appends the encoding of o. Any revisions come last, since stored outcomes of earlier releases have none.
 func AppendOutcome(buf []byte, o *Outcome) []byte {
 	buf = codec.AppendUint(appendFlags(buf, o.Repeated, o.Committed), uint64(o.Failed))
 	buf = codec.AppendUint(buf, uint64(len(o.Effects)))

@@ -22,7 +22,7 @@ import (
 // A rejected process was heard before the other one responded. If it is still there to get the rejection, both ran at
 // the same time, so it stops, and reports back. Otherwise its request was merely delayed beyond a restart.
 
-// ProcessHeader has the incarnation of a node, and a random id of its process. Nodes send it since release 0.6.0.
+// ProcessHeader has the incarnation of a node, and a random id of its process.
 const ProcessHeader = "Sequitur-Process"
 
 // Values of QueryHeader.

@@ -19,7 +19,7 @@ const QueryHeader = "Sequitur-Query"
 const maxQueryResponse = 1 << 20
 
 // Query requests the memory report of a peer, and returns the body of the response. It uses a connection of its own,
-// which is authenticated like those for messages. Releases before 0.6.0 respond with 204, which is an error.
+// which is authenticated like those for messages.
 func (t *Transport) Query(ctx context.Context, to string) ([]byte, error) {
 	response, body, err := t.query(ctx, to, "memory")
 	if err == nil && response.StatusCode != http.StatusOK {

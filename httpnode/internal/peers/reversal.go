@@ -27,7 +27,7 @@ import (
 // that member is down, and they cannot connect to its address.
 
 const (
-	queryReverse  = "reverse"        // the value of QueryHeader in an offer; releases before 0.6.0 respond with 204
+	queryReverse  = "reverse"        // the value of QueryHeader in an offer
 	queryRejoin   = "reverse-rejoin" // the same from a node without a cluster; releases before 0.7.0 respond with 204
 	offerAccepted = "HTTP/1.1 101 Switching Protocols\r\n\r\n"
 
