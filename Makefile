@@ -2,6 +2,7 @@
 # Tools are built at pinned versions into bin/, which git ignores.
 
 GOLANGCI_VERSION := v2.16.0
+GOLANGCI_PACKAGE := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
 GOLANGCI := bin/golangci-lint-$(GOLANGCI_VERSION)
 GORELEASER_VERSION := v2.17.0
 GORELEASER := bin/goreleaser-$(GORELEASER_VERSION)
@@ -45,7 +46,7 @@ export GOFLAGS := '-toolexec=/usr/bin/env GOGC=400' $(shell go env GOFLAGS)
 
 .DEFAULT_GOAL := help
 .PHONY: help demo test test-all check fmt lint lint-clients test-peers test-with test-releases test-shell test-programs test-found \
-	test-beyond-memory kvnode-image simulate-image release images bench soak soak-alerts sweep seeds hunt bugs planted scorecard mutants unreached fuzz cover clean
+	test-beyond-memory kvnode-image simulate-image release images bench soak soak-alerts sweep seeds hunt bugs planted scorecard mutants unreached fuzz cover clean download-linter
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -169,8 +170,12 @@ clean: ## remove generated files
 $(GOLANGCI):
 	GOBIN="$(CURDIR)/bin" go install -ldflags='-s -w' -gcflags='github.com/...=-N -l -dwarf=false' \
 		-gcflags='honnef.co/...=-l -dwarf=false' \
-		github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_VERSION)
+		$(GOLANGCI_PACKAGE)
 	mv bin/golangci-lint $@
+
+# With -n, the go command fetches the modules, and only prints what it would compile.
+download-linter:
+	go install -n $(GOLANGCI_PACKAGE) 2>/dev/null
 
 # Likewise, the release uses little of GoReleaser.
 $(GORELEASER):
