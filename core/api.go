@@ -78,8 +78,8 @@ type Config struct {
 	// ProblemVolumeMissing and ProblemVolumeOutdated name them.
 	AcceptedLosses []uint64
 
-	// MaxRelease is the highest minimum release that the node supports for its cluster; release.Formats. The replay of
-	// a recording lowers it to act like the release that was recorded.
+	// MaxRelease is the highest minimum release that the node supports for its cluster; release.Formats. Tests lower it
+	// to hold back the upgrade of a configuration.
 	MaxRelease release.Number
 
 	// RareBranch is for simulators, and must be nil in production. A Step calls it where the machine may act before a

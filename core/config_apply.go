@@ -107,7 +107,7 @@ func (e *nodeEnv) logConfigurationChanges(old, next *view.Configuration) {
 		}
 	}
 	if next.MinRelease > old.MinRelease {
-		e.log("the cluster is upgraded: its minimum release is now %v, and no node can be rolled back", next.MinRelease)
+		e.log("the cluster is upgraded: its members need release %v or later", next.MinRelease)
 	}
 }
 

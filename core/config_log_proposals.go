@@ -100,7 +100,7 @@ func (l *configLog) owesLeavingReport(member int) bool {
 
 // reportLocation proposes this node's region, zone and host to the configuration log, if the configuration has others.
 func (l *configLog) reportLocation() {
-	if !l.configuration.AwaitsUpgrade() && !l.isLocationReported() {
+	if !l.isLocationReported() {
 		l.proposeAnywhere(view.Locate{Life: l.identity.Life, Location: l.config.Location, Host: l.config.PhysicalHost})
 	}
 }

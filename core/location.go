@@ -5,11 +5,11 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// isLocationReported reports whether the configuration has this node's current region, zone and host. It has no hosts
-// before its upgrade.
+// isLocationReported reports whether the configuration has this node's current region, zone and host. They are
+// reported only after the upgrade, so until then it has all that it can have.
 func (pl *placement) isLocationReported() bool {
 	self := &pl.configuration.Members[pl.self]
-	return self.Location == pl.config.Location && (self.Host == pl.config.PhysicalHost || pl.configuration.AwaitsUpgrade())
+	return self.Location == pl.config.Location && self.Host == pl.config.PhysicalHost || pl.configuration.AwaitsUpgrade()
 }
 
 // affinity returns the affinity between two members of the configuration log.

@@ -1690,7 +1690,7 @@ components:
         address: {$ref: "#/components/schemas/Address"}
         cluster: {type: string, description: The cluster id. Empty until the cluster has bootstrapped.}
         repeat-window-seconds: {type: integer, description: How long idempotency keys are remembered.}
-        min-release: {type: string, description: The oldest release that a member may run.}
+        min-release: {type: string, description: The release whose formats the configuration has. No member may run an older one.}
         restored: {type: boolean, description: Present if the cluster comes from the backup or the recovery of a whole cluster.}
         multi-region-shards:
           type: array

@@ -10,8 +10,7 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fastpath"
 )
 
-// The revision of a version is its hybrid timestamp. Clients get none until the minimum release is 0.7.0, so a condition
-// on a revision cannot reach a node that would ignore it.
+// The revision of a version is its hybrid timestamp.
 
 const (
 	revisionHeader = "Sequitur-Revision"

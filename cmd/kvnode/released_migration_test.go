@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -16,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
@@ -26,45 +28,80 @@ import (
 const memoryDir = "/data"
 
 // TestReleasedMigrationCrashes starts a node of each release, and checks the disk that a crash before each of its
-// writes would leave. A write that fails, as on a full disk, stops the node at the same places.
+// writes would leave.
 func TestReleasedMigrationCrashes(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	forEachFixture(t, release.V010, func(t *testing.T, f *fixture) {
-		config := core.Config{Address: f.addresses()[0], View: f.addresses(), ShardCount: 2}
-		fs := vfs.NewCrashableMem()
-		if ok, err := vfs.Clone(vfs.Default, fs, f.files("directories")[0], memoryDir, vfs.CloneSync); !ok || err != nil {
-			t.Fatal(ok, err)
-		}
-		syncMemoryDirectory(t, fs, "/")
-		want, isOld := loadMigrated(t, fs.CrashClone(vfs.CrashCloneCfg{}), config)
-		if len(want) == 0 || isOld != (f.release < release.V070) {
-			t.Fatalf("the directory has %d keys, and needs a migration: %t", len(want), isOld)
+		fs, config := f.firstNode(t)
+		want := loadMigrated(t, fs.CrashClone(vfs.CrashCloneCfg{}), config)
+		if len(want.keys) == 0 || want.isOld != (f.release < release.V070) {
+			t.Fatalf("the directory has %d keys, and needs a migration: %t", len(want.keys), want.isOld)
 		}
 		crashes := runWithCrashes(t, fs, config)
 		for i, crashed := range crashes {
-			got, stillOld := loadMigrated(t, crashed, config)
-			if !reflect.DeepEqual(got, want) {
-				t.Fatalf("crash %d of %d leaves the keys %v, want %v", i+1, len(crashes), got, want)
+			got := loadMigrated(t, crashed, config)
+			if !reflect.DeepEqual(got.keys, want.keys) || got.expired < want.expired {
+				t.Fatalf("crash %d of %d leaves %+v, want %+v", i+1, len(crashes), got, want)
 			}
-			isOld = stillOld
-		}
-		if isOld {
-			t.Errorf("the node has not stored the migration in %d writes", len(crashes))
+			if got.isOld && i == len(crashes)-1 {
+				t.Error("the node has not stored the migration")
+			}
 		}
 	})
 }
 
-func syncMemoryDirectory(t *testing.T, fs vfs.FS, path string) {
+// fullLog is a log on a disk without any free space.
+type fullLog struct{ *disk.Log }
+
+func (fullLog) Space() (free, minFree uint64, err error) { return 0, disk.DefaultMinFree, nil }
+
+// TestReleasedMigrationOnFullDisk checks that a node of each release starts on a full disk, and stores no migration.
+func TestReleasedMigrationOnFullDisk(t *testing.T) {
+	t.Parallel()
+	forEachFixture(t, release.V010, func(t *testing.T, f *fixture) {
+		fs, config := f.firstNode(t)
+		want := loadMigrated(t, fs.CrashClone(vfs.CrashCloneCfg{}), config)
+		log, err := disk.Open(memoryDir, disk.Options{FS: fs})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := startWithoutPeers(t, config, fullLog{log}).Close(); err != nil {
+			t.Fatal(err)
+		}
+		if got := loadMigrated(t, fs, config); !reflect.DeepEqual(got, want) {
+			t.Errorf("the disk has %+v, want %+v", got, want)
+		}
+	})
+}
+
+// firstNode returns a file system in memory with the directory of the fixture's first node, and that node's settings.
+func (f *fixture) firstNode(t *testing.T) (*vfs.MemFS, core.Config) {
 	t.Helper()
-	dir, err := fs.OpenDir(path)
+	fs := vfs.NewCrashableMem()
+	if ok, err := vfs.Clone(vfs.Default, fs, f.files("directories")[0], memoryDir, vfs.CloneSync); !ok || err != nil {
+		t.Fatal(ok, err)
+	}
+	root, err := fs.OpenDir("/")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer dir.Close()
-	if err := dir.Sync(); err != nil {
+	if err := errors.Join(root.Sync(), root.Close()); err != nil {
 		t.Fatal(err)
 	}
+	return fs, core.Config{Address: f.addresses()[0], View: f.addresses(), ShardCount: 2}
+}
+
+func startWithoutPeers(t *testing.T, config core.Config, log httpnode.Log) *httpnode.Node {
+	t.Helper()
+	node, err := httpnode.New(httpnode.Config{Machine: config, Log: log, Dialer: noNetwork{}, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := node.Start(); err != nil {
+		t.Fatal(err)
+	}
+	return node
 }
 
 // noNetwork is a dialer that reaches nothing.
@@ -112,13 +149,7 @@ func runWithCrashes(t *testing.T, fs *vfs.MemFS, config core.Config) (crashes []
 		t.Fatal(err)
 	}
 	log := &firstAppendLog{Log: opened, durable: make(chan struct{})}
-	node, err := httpnode.New(httpnode.Config{Machine: config, Log: log, Dialer: noNetwork{}, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := node.Start(); err != nil {
-		t.Fatal(err)
-	}
+	node := startWithoutPeers(t, config, log)
 	<-log.durable
 	if err := node.Close(); err != nil {
 		t.Fatal(err)
@@ -127,21 +158,34 @@ func runWithCrashes(t *testing.T, fs *vfs.MemFS, config core.Config) (crashes []
 	return crashes
 }
 
-// loadMigrated loads a disk as a node does. It returns the keys, and reports whether they needed a migration.
-func loadMigrated(t *testing.T, fs vfs.FS, config core.Config) (keys map[string]core.BackupEntry, isOld bool) {
+// diskContents is what a starting node finds on its disk.
+type diskContents struct {
+	keys    map[string]core.BackupEntry // without those that may expire during the test
+	expired hlc.Time                    // keys have expired up to this time
+	isOld   bool                        // the records needed a migration
+}
+
+// loadMigrated loads a disk as a node does.
+func loadMigrated(t *testing.T, fs vfs.FS, config core.Config) diskContents {
 	t.Helper()
 	log, err := disk.Open(memoryDir, disk.Options{FS: fs})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer log.Close()
 	records, position, err := log.Restore()
-	if err != nil {
+	if err := errors.Join(err, log.Close()); err != nil {
 		t.Fatal(err)
 	}
-	isOld = migrate.Records(records, time.Now().UnixMilli()) != nil
-	keys = map[string]core.BackupEntry{}
+	isOld := migrate.Records(records, time.Now().UnixMilli()) != nil
+	var state core.StoredState
+	keys := map[string]core.BackupEntry{}
 	for _, record := range records {
+		if len(record.Value) == 0 { // deleted by the migration
+			continue
+		}
+		if _, err := state.Add(record); err != nil {
+			t.Fatal(err)
+		}
 		entry, ok, err := core.BackupEntryOf(record)
 		if err != nil {
 			t.Fatal(err)
@@ -153,5 +197,5 @@ func loadMigrated(t *testing.T, fs vfs.FS, config core.Config) (keys map[string]
 	if _, err := core.New(config, records, position); err != nil {
 		t.Fatal(err)
 	}
-	return keys, isOld
+	return diskContents{keys: keys, expired: state.Expired, isOld: isOld}
 }

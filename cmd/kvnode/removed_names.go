@@ -39,6 +39,7 @@ func (s settingSource) checkRemovedVariables() error {
 func newRemovedCommand(name, successor string) *cobra.Command {
 	return &cobra.Command{
 		Use:                name,
+		Short:              "Removed; use kvnode " + successor,
 		Hidden:             true,
 		DisableFlagParsing: true,
 		RunE: func(*cobra.Command, []string) error {

@@ -103,9 +103,14 @@ func (s *clusterStatus) upgradeWarnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("the upgrade is incomplete; start %s with release %v",
 			strings.Join(s.UpgradeWaitsFor, ", "), release.Current))
 	}
+	oldest := release.Parse(s.MinRelease)
+	isCurrent := func(n nodeStatus) bool { return release.Parse(n.Release) == release.Current }
+	if oldest != 0 && oldest < release.OldestPeer && slices.ContainsFunc(s.Nodes, isCurrent) {
+		oldest = release.Current // a migrated node accepts no other until the cluster is upgraded
+	}
 	for _, n := range s.Nodes {
-		if n.Status != nil && release.Parse(n.Release) < release.Parse(s.MinRelease) {
-			warnings = append(warnings, fmt.Sprintf("the cluster rejects %s, whose release is too old; upgrade it to %s or later", n.Address, s.MinRelease))
+		if n.Status != nil && release.Parse(n.Release) < oldest {
+			warnings = append(warnings, fmt.Sprintf("the cluster rejects %s, whose release is too old; upgrade it to %v or later", n.Address, oldest))
 		}
 	}
 	return warnings

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
@@ -100,6 +101,7 @@ func TestStatusNamesOutdatedNodes(t *testing.T) {
 	for want, upgraded := range map[string]*httpnode.Status{
 		"start old:1 with release":                                     {Release: "0.8.0", MinRelease: "0.7.0", UpgradeWaitsFor: []string{"old:1"}},
 		"rejects old:1, whose release is too old; upgrade it to 0.8.0": {Release: "0.8.0", MinRelease: "0.8.0"},
+		"rejects old:1": {Release: release.Current.String(), MinRelease: "0.6.0"},
 	} {
 		s := &clusterStatus{Cluster: "1", Nodes: []nodeStatus{{Address: "old:1", Status: &httpnode.Status{Release: "0.7.0"}}, {Address: "new:1", Status: upgraded}}}
 		s.aggregateNodeReports()

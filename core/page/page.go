@@ -47,10 +47,10 @@ type Query struct {
 
 	// Delimiter, if not empty, replaces the selected keys that contain it after Prefix with one entry for each child: their
 	// beginning up to the end of that delimiter (see IsChild). A child must also be greater than After. Delimiter must not
-	// be combined with Keys or Since, and needs the minimum release 0.7.0.
+	// be combined with Keys or Since.
 	Delimiter string
 
-	// Partial accepts keys from owners that may have dropped writes for lack of space. It needs the minimum release 0.7.0.
+	// Partial accepts keys from owners that may have dropped writes for lack of space.
 	Partial bool
 
 	// OwnKeys makes the changes, and the page's token, depend only on the selected keys and on the tokens passed to New.

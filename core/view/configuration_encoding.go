@@ -8,7 +8,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/token"
 )
 
-// The versions of the encoding. A cluster keeps the first one until it is upgraded, because release 0.4.0 must read it.
+// The versions of the encoding. A configuration has the lowest one that suffices.
 const (
 	configurationVersion = 1
 	shardLogsVersion     = 2 // adds MinRelease, UpgradedAt and Logs

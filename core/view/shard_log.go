@@ -44,7 +44,7 @@ type Upgrade struct {
 	Time    hlc.Time // the next Configuration.UpgradedAt
 }
 
-// HasShardLogs reports whether the cluster has shard logs. It has none until all members have left release 0.4.0.
+// HasShardLogs reports whether the cluster has shard logs. A cluster from release 0.4.0 has none until its upgrade.
 func (c *Configuration) HasShardLogs() bool { return c.Enables(release.ShardLogs) }
 
 // Log returns the shard log with the given replica id, or nil if there is none or it has retired.

@@ -404,8 +404,8 @@ type Effect struct {
 	Value   []byte
 	Expires hlc.Time // expiry of the value that was written or found; zero: never
 	// Revision is the timestamp of the version that was written, or of the value that a Check or a failed change has found.
-	// It is zero if there is neither, and until the minimum release is 0.7.0. Only the response to a client has that of a
-	// write: replies and idempotency records have a timestamp already.
+	// It is zero if there is neither. Only the response to a client has that of a write: replies and idempotency records
+	// have a timestamp already.
 	Revision hlc.Time
 }
 

@@ -216,7 +216,7 @@ type Reply struct {
 	Context causal.Packed // causal context of the request and the version read or written, without retired replicas
 	Clock   hlc.Time      // timestamp of that version
 	Dot     causal.Dot
-	Count   uint64   // OpKeyCount, or see MarkOverBudget and MarkUnreadable
+	Count   uint64   // OpKeyCount, or see MarkUnreadable
 	Reason  string   // empty for StatusAnswered
 	Have    []byte   // OpList: a vector that the returned keys cover, encoded by causal.AppendVector
 	Expires hlc.Time // expiry time of the version; zero if it does not expire

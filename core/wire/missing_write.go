@@ -6,7 +6,7 @@ import (
 )
 
 // MissingWrite names a write of the recipient for which a request is waiting at the sender (SPEC §7). It lets the
-// recipient detect that its disk has lost the write. It has no response, and needs the minimum release 0.7.0.
+// recipient detect that its disk has lost the write. It has no response.
 type MissingWrite struct {
 	Dot causal.Dot
 }

@@ -37,7 +37,7 @@ type Message struct {
 	To      view.IncarnationID // the target's incarnation; zero in Hello, which discovers it, and from a quarantined node
 	Body    Body
 	Route   *Route // nil unless other members relay the message
-	Times   Times  // zero in most messages, and until the minimum release is 0.7.0
+	Times   Times  // zero in most messages
 }
 
 // Times is what the sender of a message knows about the time (SPEC §17, §19). A field is zero if the receiver has no use

@@ -83,7 +83,7 @@ func (e *evaluation) findRecord() (r record) {
 
 // findReceipt is the part of findRecord for a write of one key.
 func (e *evaluation) findReceipt(r *record) {
-	if e.step.Call.End != 0 { // any other stream may have begun before the upgrade, with a record under its key
+	if e.step.Call.End != 0 { // any other stream may have begun in release 0.5.0, with a record under its key
 		return
 	}
 	id, renamed := e.idUnderOtherName()
@@ -121,7 +121,7 @@ func (e *evaluation) findVerdict(r *record) {
 
 // verdictKey returns the key of the decision that holds the verdict on the step's transaction, if there is one.
 func (e *evaluation) verdictKey() string {
-	if e.step.Call.Exists() { // its first attempt may have come before the upgrade
+	if e.step.Call.Exists() { // its first attempt may have reached release 0.5.0
 		key := hidden.KeyOfKind(store.KindDecision, hidden.ReceiptKey(e.request.Slot, e.step.ID))
 		if e.hasVerdict(key) {
 			return key

@@ -19,6 +19,11 @@ func (t *Transport) oldestAccepted() release.Number {
 
 func (t *Transport) isOutdated(n release.Number) bool { return n < t.oldestAccepted() }
 
+// isRejected reports whether p, which may be nil, is known to run an outdated release. The caller holds the mutex.
+func (t *Transport) isRejected(p *peer) bool {
+	return p != nil && p.contacted && t.isOutdated(p.release)
+}
+
 // outdatedError is the reason for rejecting a peer whose release is too old.
 type outdatedError struct{ runs, needs release.Number }
 

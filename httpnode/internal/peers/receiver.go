@@ -143,12 +143,12 @@ func (rc *Receiver) deliverAndFlush(messages []*wire.Message) error {
 }
 
 // logRejectedRequest logs a rejected request. A protocol version mismatch or an outdated release is a warning, once per
-// peer; other errors are debug messages.
+// peer and release; other errors are debug messages.
 func (rc *Receiver) logRejectedRequest(r *http.Request, err error) {
 	from, logger := r.Header.Get(FromHeader), rc.transport.logger
 	if version := (*wire.VersionError)(nil); !errors.As(err, &version) && !errors.As(err, new(*outdatedError)) {
 		logger.Debug("rejected messages from a peer", "peer", from, "remote", r.RemoteAddr, "error", err)
-	} else if rc.isFirstWarningForPeer(from) {
+	} else if rc.isFirstWarningForPeer(from + " " + r.Header.Get(ReleaseHeader)) {
 		logger.Warn(strings.TrimPrefix(err.Error(), "wire: "), "peer", from, "remote", r.RemoteAddr)
 	}
 }

@@ -56,7 +56,7 @@ func (p *peer) lastRejectReason() string {
 // RejectedByPeersReason returns a message that explains that this node is rejected by the cluster, or "" if it is not.
 // The node counts as rejected if the members that reject its messages outnumber the other members that are up. In a
 // tie, the group of nodes that started later counts as rejected: this node belongs to it if it has never received a
-// message from a rejecting member.
+// message from a rejecting member. Members whose release is too old count like those that reject it.
 func (t *Transport) RejectedByPeersReason(c *view.Configuration, up func(member int) bool) string {
 	if c == nil {
 		return ""
@@ -66,13 +66,19 @@ func (t *Transport) RejectedByPeersReason(c *view.Configuration, up func(member 
 	var against []string
 	with := 0
 	reached := false
+	verb := "is rejected by"
 	reason := ""
 	for i := range c.Members {
 		if c.HasStandIn(i) { // each address counts once
 			continue
 		}
 		p := t.peers[c.Members[i].Address]
-		if refusal := p.lastRejectReason(); refusal != "" {
+		refusal := p.lastRejectReason()
+		if t.isRejected(p) {
+			refusal = (&outdatedError{runs: p.release, needs: t.oldestAccepted()}).Error()
+			verb = "rejects"
+		}
+		if refusal != "" {
 			against = append(against, p.address)
 			reached = reached || p.contacted
 			reason = refusal
@@ -83,5 +89,5 @@ func (t *Transport) RejectedByPeersReason(c *view.Configuration, up func(member 
 	if len(against) < max(1, with) || len(against) == with && reached {
 		return ""
 	}
-	return fmt.Sprintf("This node is rejected by %s, and misses the writes made there: %s", strings.Join(against, ", "), reason)
+	return fmt.Sprintf("This node %s %s, and misses the writes made there: %s", verb, strings.Join(against, ", "), reason)
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core/release"
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -71,5 +72,25 @@ func TestUnknownKindsAreSkipped(t *testing.T) {
 	}
 	if got, heard := n.transport.PeerRelease("later:1"); got.String() != "0.9.1" || !heard {
 		t.Errorf("the peer runs %v, heard: %t", got, heard)
+	}
+}
+
+// TestOutdatedMajority checks that a node explains why it is cut off if most members are outdated, and only then.
+func TestOutdatedMajority(t *testing.T) {
+	n := fakeNode(t, func(*wire.Message) {})
+	n.transport.cancel() // prevent dialing
+	c := &view.Configuration{Members: []view.Member{{Address: "self:1"}, {Address: "a:1"}, {Address: "b:1"}}}
+	runs := map[string]release.Number{"self:1": release.Current}
+	isUp := func(i int) bool { return runs[c.Members[i].Address] == release.Current }
+	for other, want := range map[release.Number]string{release.V060: "rejects a:1, b:1", release.Current: ""} {
+		for address, number := range map[string]release.Number{"a:1": release.V060, "b:1": other} {
+			runs[address] = number
+			n.transport.Queue(address, heartbeat(0))
+			n.transport.RecordMessageFrom(address, number)
+		}
+		got := n.transport.RejectedByPeersReason(c, isUp)
+		if !strings.Contains(got, want) || (want != "") != strings.Contains(got, "stop all nodes") {
+			t.Errorf("with peers of 0.6.0 and %v, the reason is %q, want %q", other, got, want)
+		}
 	}
 }

@@ -132,7 +132,7 @@ func (t *Transport) Queue(to string, message *wire.Message) {
 		p.setNonMember(t.isNonMember(to))
 		t.peers[to] = p
 	}
-	if !t.closed && !(p.contacted && t.isOutdated(p.release)) && p.enqueue(message) {
+	if !t.closed && !t.isRejected(p) && p.enqueue(message) {
 		t.waiting = append(t.waiting, p)
 	}
 }

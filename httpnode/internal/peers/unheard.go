@@ -6,7 +6,7 @@ func (t *Transport) IsUnheard(address string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.peers[address]
-	return p != nil && p.reached.Load() && !p.heard.Load()
+	return p != nil && p.reached.Load() && !p.heard.Load() && !t.isRejected(p)
 }
 
 // IsSilent reports whether this process has received no message from the peer at address, and whether it has a connection

@@ -157,7 +157,7 @@ func (f *follower) dependencies() causal.Context {
 }
 
 // newEntries returns the last entry of each key that the client lacks, and the writes that the feeds must cover for them.
-// ok is false if the entries have no contexts, as before the upgrade to 0.7.0.
+// ok is false if the entries have no contexts.
 func (f *follower) newEntries(inbox []delivery) (entries []wire.Entry, needed causal.Context, ok bool) {
 	needed = f.dependencies()
 	var context causal.Context

@@ -12,7 +12,6 @@ import (
 
 // The first byte of a record's key gives its type.
 const (
-	recordFormat        = 'a'
 	RecordIncarnation   = 'l'
 	RecordBootstrapVote = 'p'
 	RecordConfiguration = 'g'
@@ -112,12 +111,10 @@ func (p *UnsyncedRecord) DecodeDot() causal.Dot {
 // expiredUpTo returns the time up to which keys have expired, according to the records that a node has written.
 func expiredUpTo(written []core.Record) hlc.Time {
 	var state core.StoredState
-	for _, kind := range []byte{recordFormat, recordState} { // the decoding of the state depends on the format
-		for _, record := range slices.Backward(written) {
-			if len(record.Key) == 1 && record.Key[0] == kind {
-				_, _ = state.Add(record) // a record that has been deleted leaves the zero time
-				break
-			}
+	for _, record := range slices.Backward(written) {
+		if len(record.Key) == 1 && record.Key[0] == recordState {
+			_, _ = state.Add(record) // a record that has been deleted leaves the zero time
+			break
 		}
 	}
 	return state.Expired
