@@ -5,8 +5,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
-// isLocationReported reports whether the configuration has this node's current region, zone and host. They are
-// reported only after the upgrade, so until then it has all that it can have.
+// isLocationReported reports whether the configuration has this node's current region, zone and host. It is true
+// until the upgrade, since nodes report no location before that.
 func (pl *placement) isLocationReported() bool {
 	self := &pl.configuration.Members[pl.self]
 	return self.Location == pl.config.Location && self.Host == pl.config.PhysicalHost || pl.configuration.AwaitsUpgrade()

@@ -158,7 +158,7 @@ func runWithCrashes(t *testing.T, fs *vfs.MemFS, config core.Config) (crashes []
 	return crashes
 }
 
-// diskContents is what a starting node finds on its disk.
+// diskContents describes the data that a starting node loads.
 type diskContents struct {
 	keys    map[string]core.BackupEntry // without those that may expire during the test
 	expired hlc.Time                    // keys have expired up to this time

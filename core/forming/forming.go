@@ -12,7 +12,7 @@
 // over time could let two clusters form. The mismatch is reported instead. An existing cluster may be found under any
 // name.
 //
-// A node with a host requests those of its peers with an even challenge, since release 0.7.0 sends its host only then.
+// A node with a host requests the hosts of its peers with an even challenge, since release 0.7.0 sends its host only then.
 // A vote has hosts only if all members have sent theirs.
 package forming
 

@@ -29,7 +29,7 @@ func ClientIDOf(client, key, id string) ID {
 }
 
 // Digest is the cryptographic fingerprint of a write. It distinguishes a retry from a different write with the same ID.
-// It is zero in what release 0.4.0 has written, which has only the checksum that PrintOf returns.
+// It is zero in the records of release 0.4.0, which have only the checksum that PrintOf returns.
 type Digest [16]byte
 
 // DigestOf returns the digest of changes.

@@ -1,3 +1,3 @@
-// Package migrate converts what earlier releases have stored into the current formats, so that package core knows only
-// those. It performs no IO.
+// Package migrate converts the records and messages of earlier releases, so that package core knows only the current
+// formats. It performs no IO.
 package migrate

@@ -68,7 +68,7 @@ type Call struct {
 	LostKeys []string
 	// Imported is the revision in the backup if the call stands for an import, and otherwise zero.
 	Imported uint64
-	// ExpectsRevisions is true if the call asks for revisions.
+	// ExpectsRevisions is true if the call requests revisions.
 	ExpectsRevisions bool
 }
 

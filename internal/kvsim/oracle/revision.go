@@ -141,7 +141,7 @@ func (m *serialModel) stepRevisions(s *serialState, o *serialOp) bool {
 	return true
 }
 
-// checkRevisionsArePresent checks that each call that asks for revisions gets them.
+// checkRevisionsArePresent checks that each call that requests revisions gets them.
 func (a *historyChecker) checkRevisionsArePresent() *Violation {
 	for i := range a.Calls {
 		c := &a.Calls[i]
@@ -158,7 +158,7 @@ func (a *historyChecker) checkRevisionsArePresent() *Violation {
 	return nil
 }
 
-// UsesRevisions reports whether a change has a revision as its condition, or asks for the previous value.
+// UsesRevisions reports whether a change has a revision as its condition, or requests the previous value.
 func UsesRevisions(changes []Change) bool {
 	return slices.ContainsFunc(changes, func(c Change) bool { return c.If == IfRevision || c.Previous })
 }
