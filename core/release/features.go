@@ -22,5 +22,12 @@ const (
 	AllEntries = Feature(V070) // the log applies every entry that a node may propose
 )
 
+// The features that a cluster lacks until all members have left OldestPeer.
+const (
+	Guards = Feature(V080) // a command marks a key that it changes based on its state, so that only commands write it
+
+	NoInterimReplicas = Feature(V080) // a shard whose volumes are all missing gets no empty replicas in their place
+)
+
 // Enables reports whether a cluster whose minimum release is n may use f.
 func (n Number) Enables(f Feature) bool { return n >= Number(f) }

@@ -27,7 +27,7 @@ const (
 	// must name a Feature instead.
 	Current = V080
 	// Formats is the latest release that has added a format which a cluster may use only once all members know it.
-	Formats = V070
+	Formats = V080
 	// OldestPeer is the oldest release that can share a cluster with Current.
 	OldestPeer = V070
 
