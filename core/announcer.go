@@ -49,7 +49,7 @@ func (an *announcer) announceHealth() {
 	an.heartbeat = nil // the next one needs a later serial, even if the report changes back
 	change := &wire.HealthChange{Serial: an.nextSerial(), Health: an.announcedHealth}
 	for _, member := range an.others {
-		if an.configuration.HasStandIn(member) { // its address would get the report twice
+		if an.configuration.HasProxy(member) { // its address would get the report twice
 			continue
 		}
 		if !an.isDistant(member) && (an.monitor.IsInContact(member) || an.routeTo(member) != nil) {

@@ -182,8 +182,8 @@ func (cs *clusterSeeker) requestToJoin(c *view.Configuration, address string, me
 	wasClosed := cs.gate.isClosed()
 	cs.gate.update(c, enter.Instead, &cs.config, cs.mono)
 	if cs.gate.isClosed() {
-		if cs.mayStandIn(c) {
-			request := &wire.StandIn{Address: enter.Address, After: c.LatestAt(enter.Address)}
+		if cs.mayJoinAsProxy(c) {
+			request := &wire.Proxy{Address: enter.Address, After: c.LatestAt(enter.Address)}
 			cs.sendWithClusterHeader(c, address, member, cs.incarnationSavedAt, request)
 		}
 		return
@@ -196,9 +196,9 @@ func (cs *clusterSeeker) requestToJoin(c *view.Configuration, address string, me
 	cs.sendWithClusterHeader(c, address, member, cs.incarnationSavedAt, enter)
 }
 
-// mayStandIn reports whether this node should stand in for the member at its address. It first waits for its second round
-// of Hello messages, since the other responses to the first one usually open the gate.
-func (cs *clusterSeeker) mayStandIn(c *view.Configuration) bool {
+// mayJoinAsProxy reports whether this node should become the proxy of the member at its address. It first waits for its
+// second round of Hello messages, since the other responses to the first one usually open the gate.
+func (cs *clusterSeeker) mayJoinAsProxy(c *view.Configuration) bool {
 	hasWaited := cs.mono-cs.gate.since >= cs.config.HeartbeatInterval/2
 	return hasWaited && !c.AwaitsUpgrade() && !c.AwaitsRestore() && !cs.imports.inProgress
 }

@@ -44,7 +44,7 @@ func (cx *configExchange) requestConfiguration() {
 	cx.nextConfigRequest = cx.mono + cx.config.HeartbeatInterval/8
 	b := cx.announcer.currentHeartbeat()
 	for _, i := range cx.others {
-		repeatsAddress := cx.configuration.HasStandIn(i) && i+1 != cx.self && cx.detector.Up(i+1)
+		repeatsAddress := cx.configuration.HasProxy(i) && i+1 != cx.self && cx.detector.Up(i+1)
 		if cx.detector.Up(i) && !repeatsAddress {
 			cx.sendToMember(i, 0, b)
 		}

@@ -145,7 +145,7 @@ func (l *configLog) reportBackup(value []byte) callResult {
 // incarnation at the same address has been given up, however old the message is, so the Raft log need not wait for that
 // incarnation's vote.
 func (l *configLog) receiveJoinRequest(joiner view.IncarnationID, epoch uint64, e *wire.Enter) {
-	if member := l.configuration.MemberOf(joiner); member < 0 || l.configuration.IsStandIn(member) {
+	if member := l.configuration.MemberOf(joiner); member < 0 || l.configuration.IsProxy(member) {
 		if at := l.configuration.MemberAt(e.Address); at >= 0 && l.incarnationOf(at) == e.Instead {
 			l.MarkDead(consensus.ID(e.Instead))
 		}

@@ -18,10 +18,6 @@ func (rt *callRouter) serveWhenDependenciesMet(c *call) {
 		rt.serveListing(c)
 		return
 	}
-	if rt.isStandIn() && rt.needsMissingVolume(c) {
-		rt.responder.respond(c, callResult{status: wire.StatusShardDown})
-		return
-	}
 	if missing, waits := rt.configuration.Missing(c.slot, rt.store.Applied().At(c.slot), c.context.Vector); waits {
 		rt.parkForDependency(c, missing)
 		return

@@ -92,8 +92,6 @@ func (c *tombstoneCollector) withholdTransferIfBehind(from int, pull *wire.Pull)
 	switch {
 	case c.watermark.Clock == 0 || pull.Cursor != 0:
 		return false
-	case c.isStandIn() && c.configuration.IsStandIn(from): // neither has dropped a tombstone
-		return false
 	case pull.Full: // ignore earlier reports: the requester's disk may have lost data since
 		if pull.Watermark >= c.watermark.Clock {
 			return false

@@ -4,6 +4,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
@@ -84,8 +85,8 @@ func (e *expiryClock) addTimes() {
 		case *wire.Notice:
 			times.Passed = hlc.At(e.clocks.passedMillis()).Millis()
 			times.Latest = hlc.At(e.clocks.upperMillis()).Millis()
-			if c := e.configuration; c.IsStandIn(c.MemberOf(send.Message.To)) {
-				times.Clock = e.clock.Highest() // see hasHybridTime
+			if c := e.configuration; !c.Enables(release.NoInterimReplicas) && c.IsProxy(c.MemberOf(send.Message.To)) {
+				times.Clock = e.clock.Highest() // under release 0.7.0 it accepts writes, which must exceed the watermark
 			}
 		}
 	}
@@ -103,7 +104,6 @@ func (e *expiryClock) receiveTimes(from int, message *wire.Message) {
 		e.clocks.raiseUpperBound(message.Times.Passed)
 	case *wire.Notice:
 		e.clocks.adoptLowerBound(message.Times.Passed)
-		e.advanceClock(message.Times.Clock)
 	}
 }
 

@@ -252,7 +252,7 @@ func (fw *callForwarder) forwardsToArbiter(c *call) bool {
 	if arbiter == fw.replica || fw.isRetired(arbiter) {
 		return false
 	}
-	if a := fw.configuration.Assignment(arbiter); (a.Stage == view.Serving || a.Stage == view.Interim) && !c.noWait {
+	if a := fw.configuration.Assignment(arbiter); a.Stage == view.Serving && !c.noWait {
 		if member := fw.configuration.MemberOf(a.Life); member >= 0 && fw.canPeerAcceptWrites(member) {
 			fw.forwardToMember(c, member, true)
 			return true

@@ -134,7 +134,7 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 
 // hasUntriedOwner reports whether c is a plain read of one key that has had fewer attempts than its shard has owners.
 func (rt *callRouter) hasUntriedOwner(c *call) bool {
-	return c.op == wire.OpGet && !c.isQuorumRead() && c.tries < len(rt.serversOf(c))
+	return c.op == wire.OpGet && !c.isQuorumRead() && c.tries < len(rt.configuration.Shard(c.shard).Serving)
 }
 
 // retryAfterMovedReply routes a forwarded request again after its target has replied that it does not serve the key in

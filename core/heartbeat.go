@@ -70,7 +70,7 @@ func (m *Machine) sendHeartbeats() {
 	m.raft.requestReleases()
 	m.raft.reportLocation()
 	m.raft.declareReplicaCount()
-	m.raft.resolveStandIn()
+	m.raft.resolveProxy()
 	m.raft.reportRestore()
 	m.administration.removeLeavingMembersBlockedByDownPeers()
 	m.administration.abortStalledReshard()

@@ -183,7 +183,7 @@ func (rs *replicaState) checkPlacement() error {
 	growing := again.unsealedLogSlots()
 	for _, a := range again.own {
 		held = held.Union(&a.Slots)
-		if a.Stage != view.Closed {
+		if a.IsActive() {
 			growing = growing.Union(&a.Slots)
 		}
 	}

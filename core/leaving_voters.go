@@ -29,7 +29,7 @@ func (l *configLog) isRestarting(voter consensus.ID) bool {
 func (l *configLog) awaitsPromotion(leaving int, voters []consensus.ID) bool {
 	isCandidate := func(i int) bool {
 		m := &l.configuration.Members[i]
-		return !l.configuration.IsStandIn(i) && !m.Leaving && l.isVoterAvailable(i) && !slices.Contains(voters, consensus.ID(m.Life))
+		return !l.configuration.IsProxy(i) && !m.Leaving && l.isVoterAvailable(i) && !slices.Contains(voters, consensus.ID(m.Life))
 	}
 	if len(voters) >= consensus.MaxVoters || !slices.ContainsFunc(l.others, isCandidate) {
 		return false

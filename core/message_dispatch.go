@@ -49,8 +49,8 @@ func (m *Machine) receiveMessage(message *wire.Message) {
 	case *wire.Configuration:
 		m.adoptEncodedConfiguration(body.Encoded)
 		return
-	case *wire.StandIn:
-		m.raft.receiveStandInRequest(message.From, body)
+	case *wire.Proxy:
+		m.raft.receiveProxyRequest(message.From, body)
 		return
 	case *wire.Enter:
 		m.raft.receiveJoinRequest(message.From, message.Epoch, body)

@@ -159,7 +159,7 @@ func (s volumeSurvey) obstacle(former view.IncarnationID, config *Config) (p Pro
 func (s volumeSurvey) lacksMostVoters() bool {
 	var members, missing int
 	for i := range s.Members {
-		if s.IsStandIn(i) {
+		if s.IsProxy(i) {
 			continue
 		}
 		members++

@@ -18,7 +18,7 @@ import (
 // The result owner is -1 if all owners are down or, for a write, if none has disk space. full is an owner that was
 // skipped for its full disk, or -1.
 func (pl *placement) pickOwner(c *call, tries int) (owner, full int) {
-	members := pl.serversOf(c)
+	members := pl.configuration.Shard(c.shard).Serving
 	start := pl.nearestFrom(members, int(c.slot)) + tries
 	owner, full = -1, -1
 	if c.needsQuorum() {

@@ -24,7 +24,7 @@ type placement struct {
 	serving       *view.Assignment   // the assignment that it serves and writes under, or nil
 	servedShard   *view.Shard        // the shard that it serves, or nil
 	replica       causal.ReplicaID   // replica id of serving, or zero
-	active        shard.Set          // slots of the assignments that are not closed, and unsealedLogSlots
+	active        shard.Set          // slots of the assignments that are active, and unsealedLogSlots
 	recipients    []siblingReplica   // members that receive this node's writes
 	sources       []siblingReplica   // other members that hold some of this node's slots
 	others        []int              // other members that have an incarnation
@@ -54,7 +54,7 @@ func (pl *placement) incarnationOf(member int) view.IncarnationID {
 	return pl.configuration.Members[member].Life
 }
 
-// servesSlot reports whether this node is an owner of slot, or serves it as a stand-in.
+// servesSlot reports whether this node is an owner of slot.
 func (pl *placement) servesSlot(slot shard.Slot) bool {
 	return pl.serving != nil && pl.serving.Slots.Has(slot)
 }
@@ -76,7 +76,7 @@ func (pl *placement) updateOwnAssignments() {
 	pl.servedShard = nil
 	pl.replica = 0
 	for _, a := range pl.own {
-		if a.Stage == view.Serving || a.Stage == view.Interim {
+		if a.Stage == view.Serving {
 			pl.serving = a
 			pl.servedShard = pl.configuration.Shard(a.Shard)
 			pl.replica = a.Replica
@@ -87,7 +87,7 @@ func (pl *placement) updateOwnAssignments() {
 func (pl *placement) updateActiveSlots() {
 	pl.active = pl.unsealedLogSlots()
 	for _, a := range pl.own {
-		if a.Stage != view.Closed {
+		if a.IsActive() {
 			pl.active = pl.active.Union(&a.Slots)
 		}
 	}
@@ -119,8 +119,7 @@ func (pl *placement) updateReplicationPeers(held shard.Set) {
 		if pl.addressOf(i) == pl.identity.Address {
 			continue
 		}
-		isStandIn := pl.configuration.IsStandIn(i)
-		if !isStandIn {
+		if !pl.configuration.IsProxy(i) {
 			pl.otherHosts = append(pl.otherHosts, i)
 		}
 		source := siblingReplica{member: i}
@@ -135,16 +134,15 @@ func (pl *placement) updateReplicationPeers(held shard.Set) {
 			if a.Stage == view.Serving {
 				source.serves = source.serves.Union(&common)
 			}
-			if pl.serving != nil && a.Stage != view.Closed {
+			if pl.serving != nil && a.IsActive() {
 				common = a.Slots.Intersect(&pl.serving.Slots)
 				listener.slots = listener.slots.Union(&common)
 			}
 		}
-		// A stand-in gets writes only from other stand-ins, since it lacks the earlier writes of the owners.
-		if !source.slots.IsEmpty() && (isStandIn || !pl.isStandIn()) {
+		if !source.slots.IsEmpty() {
 			pl.sources = append(pl.sources, source)
 		}
-		if !listener.slots.IsEmpty() && (!isStandIn || pl.isStandIn()) {
+		if !listener.slots.IsEmpty() {
 			pl.recipients = append(pl.recipients, listener)
 		}
 	}
@@ -190,7 +188,7 @@ func (pl *placement) broadcast(body wire.Body) {
 func (pl *placement) fillAndSendMessage(m *wire.Message, member int, route *wire.Route, after Position, body wire.Body) {
 	to := &pl.configuration.Members[member]
 	if to.Address == pl.identity.Address && member != pl.self {
-		return // a member and its stand-in never run at the same time
+		return // a member and its proxy never run at the same time
 	}
 	m.Cluster = pl.configuration.Cluster
 	m.Epoch = pl.configuration.Epoch

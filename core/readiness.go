@@ -37,7 +37,7 @@ func (m *Machine) NotReadyReason() string {
 	switch {
 	case m.imports.restoreWait != "":
 		return m.imports.restoreWait
-	case m.isStandIn():
+	case m.isProxy():
 		return "This node is running without its volume; kvnode status shows the remedy"
 	case m.isCopyingOwnShard():
 		return "This node is copying its shard from other nodes"

@@ -71,8 +71,6 @@ func (rt *callRouter) routeCall(c *call) {
 			rt.probe(ProbeTokenNewerAtOwner)
 		}
 		rt.parkForDependency(c, causal.Dot{})
-	case rt.servesSlot(c.slot) && c.needsQuorum() && rt.isStandIn():
-		rt.forwarding.routeCommandAtStandIn(c)
 	case rt.servesSlot(c.slot):
 		if c.op.Writes() && !c.isImport() && !rt.catchUp.canAcceptWrites() {
 			rt.postponeCall(c, rt.config.RetryInterval)
@@ -202,10 +200,6 @@ func (rt *callRouter) serveListing(c *call) {
 	if q.Since != nil && q.Since.Epoch > q.Epoch { // writes of replica ids retired by then would look like changes
 		c.epoch = q.Since.Epoch
 		rt.parkForDependency(c, causal.Dot{})
-		return
-	}
-	if rt.isStandIn() && rt.listingNeedsMissingVolume(c, &q) {
-		rt.responder.respond(c, callResult{status: wire.StatusShardDown})
 		return
 	}
 	if !rt.catchUp.canAcceptWrites() { // even old keys may still be missing here

@@ -19,7 +19,7 @@ import (
 
 // hidden are the kinds of messages that are printed only when traced.
 var hidden = map[string]bool{
-	"standin":   true,
+	"proxy":     true,
 	"heartbeat": true, "hello": true, "welcome": true, "vote": true, "raft": true, "report": true, "notice": true, "release": true,
 	"log-vote": true, "barrier": true, "append": true, "ack": true, "checksums": true, "mismatches": true,
 }
@@ -100,8 +100,8 @@ func (s *script) describe(m *wire.Message) string {
 		return text
 	case *wire.State:
 		return fmt.Sprintf("state #%d%s", s.transfer(m.To, b.Transfer), describeState(b))
-	case *wire.StandIn:
-		return fmt.Sprintf("standin %s after %s", b.Address, s.incarnationName(b.After))
+	case *wire.Proxy:
+		return fmt.Sprintf("proxy %s after %s", b.Address, s.incarnationName(b.After))
 	case *wire.Enter:
 		return fmt.Sprintf("enter %s instead of %s", b.Address, s.incarnationName(b.Instead))
 	case *wire.Configuration:

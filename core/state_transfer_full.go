@@ -40,7 +40,7 @@ func (tm *transferManager) fetchMissingData() {
 // the only copy of a write of a retired replica id (§13).
 func (tm *transferManager) startFullTransfer() {
 	fresh := tm.active.Minus(&tm.complete)
-	if fresh.IsEmpty() || tm.isStandIn() {
+	if fresh.IsEmpty() {
 		return
 	}
 	orphans := fresh

@@ -86,7 +86,6 @@ func (tm *transferManager) slotsToRepair(missing causal.Dot, slot shard.Slot, so
 func (tm *transferManager) repairableSlots() shard.Set {
 	slots := tm.complete.Intersect(&tm.active)
 	backlog := tm.receiver.Pending(transfer.Backlog)
-	slots = slots.Union(new(tm.interimSlots()))
 	return slots.Minus(&backlog)
 }
 

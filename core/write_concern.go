@@ -59,10 +59,6 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	if c.copies == CopiesMajority && r.isWrite() && cf.isCommitQuorumAMajority(c, r.dot) {
 		return false
 	}
-	if r.dot == (causal.Dot{}) && len(cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).StandIns) > 0 && !c.needsQuorum() {
-		*r = callResult{status: wire.StatusShardDown} // nothing was written, and the key may exist on the missing volumes
-		return false
-	}
 	if have, want := cf.countReplicas(c, r); have >= want {
 		return false
 	}

@@ -52,7 +52,7 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 		writeUnavailable(w, r, "This node has no data, and belongs to no cluster; kvnode status shows why")
 		return
 	}
-	if c != nil && c.IsStandIn(c.MemberOf(s.life)) {
+	if c != nil && c.IsProxy(c.MemberOf(s.life)) {
 		writeUnavailable(w, r, "This node is running without its volume; kvnode status shows the remedy")
 		return
 	}

@@ -171,7 +171,7 @@ func (d *dataSizes) addOwner(report *memoryReport, slots *shard.Set) {
 // assignedSlots returns the slots that a member serves or is copying. It is about to drop any others.
 func (s *memorySurvey) assignedSlots(life view.IncarnationID) (slots shard.Set) {
 	for _, a := range s.configuration.AssignmentsOf(life) {
-		if a.Stage != view.Closed {
+		if a.IsActive() {
 			slots = slots.Union(&a.Slots)
 		}
 	}

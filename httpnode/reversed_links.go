@@ -50,11 +50,11 @@ func (n *Node) needsReversal(address string) (needed bool) {
 	return needed
 }
 
-// runningMemberAt returns the index of the member at address, or of its stand-in if that is up, or -1.
+// runningMemberAt returns the index of the member at address, or of its proxy if that is up, or -1.
 func runningMemberAt(m stateMachine, address string) int {
 	c := m.Configuration()
 	i := c.MemberAt(address)
-	if c.HasStandIn(i) && m.IsMemberUp(i+1) {
+	if c.HasProxy(i) && m.IsMemberUp(i+1) {
 		return i + 1
 	}
 	return i

@@ -94,7 +94,7 @@ func (e *engine) snapshotStats() statsSnapshot {
 		s.shard = m.Shard()
 		s.have = minAppliedVector(m.Applied(), configuration)
 		for i, member := range configuration.Members {
-			if configuration.IsStandIn(i) { // its member is listed, as down
+			if configuration.IsProxy(i) { // its member is listed, as down
 				continue
 			}
 			s.members = append(s.members, memberStats{

@@ -58,7 +58,7 @@ func (n watchNode) TimeSinceQuorumContact(id shard.ID) (silence time.Duration) {
 // joinedMembers returns one member for each address that has joined.
 func joinedMembers(c *view.Configuration) (members []int) {
 	for i := range c.Members {
-		if c.Members[i].Life != 0 && !c.HasStandIn(i) {
+		if c.Members[i].Life != 0 && !c.HasProxy(i) {
 			members = append(members, i)
 		}
 	}

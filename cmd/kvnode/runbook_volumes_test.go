@@ -77,20 +77,17 @@ func drillVolumeMissing(t *testing.T, d *drill) {
 	var missing int
 	for i := range 30 {
 		key := fmt.Sprint(keysPath, i)
-		var exists bool
-		d.until(t, 0, key, func(r api.Response) bool { // the node reports its problem before it joins as a stand-in
-			exists = isOK(r)
-			return exists || r.Status == http.StatusNotFound
-		})
-		if exists {
+		if r := d.request(t, other, "GET", key, ""); isOK(r) {
+			d.until(t, 0, key, isOK) // the node reports its problem before it joins as a proxy
 			continue
 		}
 		missing++
-		d.until(t, other, key, func(r api.Response) bool { return r.Status == http.StatusNotFound })
-		d.write(t, other, "PUT", key, `{"value":2}`)
-		d.until(t, sibling, key, isOK)
-		if r := d.request(t, other, "GET", key+"?quorum=true", ""); r.Status != http.StatusServiceUnavailable {
-			t.Fatalf("a quorum read without the volumes got %d, want 503", r.Status)
+		for _, node := range []int{0, other} {
+			get := d.request(t, node, "GET", key, "")
+			put := d.request(t, node, "PUT", key, `{"value":2}`)
+			if get.Status != http.StatusServiceUnavailable || put.Status != http.StatusServiceUnavailable {
+				t.Fatalf("without the volumes, a GET got %d and a PUT got %d, want 503", get.Status, put.Status)
+			}
 		}
 	}
 	if missing == 0 || missing == 30 {

@@ -14,7 +14,7 @@ const (
 	Prepared                        // has all its data for a layout that has not taken effect yet
 	Serving                         // an owner of its slots in the current layout
 	Closed                          // makes no more writes
-	Interim                         // a stand-in that serves plain requests without the data of its slots; Closed follows
+	Interim                         // of a proxy, which serves under it only in release 0.7.0; see interim.go. Closed follows
 )
 
 // Assignment makes one incarnation of a node a replica of a shard. All writes that the node accepts for that shard
@@ -36,6 +36,9 @@ type Assignment struct {
 	Fixed  bool              // it is Closed, and the sequence number of its last write is known
 	Finals []FinalSeqInSlots // if Fixed: that number by slot; disjoint, sorted by Seq, and without zeros
 }
+
+// IsActive reports whether the assignment's node serves its slots, or is getting ready to.
+func (a *Assignment) IsActive() bool { return a.Stage <= Serving }
 
 // FinalSeqInSlots records, for a set of slots, how many writes of a former replica (a closed replica id) are kept. Its
 // writes up to the sequence number Seq count in these slots, and any later ones are lost.

@@ -195,7 +195,7 @@ func (c observed) fillableShards() (count int, unfit []IncarnationID) {
 func (c *Configuration) AvailableAddresses(seen Observations) (addresses []string) {
 	cluster := observed{c, seen}
 	for i := range c.Members {
-		if m := &c.Members[i]; cluster.isUp(m) && !c.IsStandIn(i) {
+		if m := &c.Members[i]; cluster.isUp(m) && !c.IsProxy(i) {
 			addresses = append(addresses, m.Address)
 		}
 	}

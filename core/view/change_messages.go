@@ -18,7 +18,7 @@ func DescribeChanges(old, next *Configuration) (lines []string) {
 		}
 		switch {
 		case m.Life == was:
-		case next.IsStandIn(i):
+		case next.IsProxy(i):
 			if old.MemberOf(m.Life) < 0 {
 				addf("%s is running without its volume", m.Address)
 			}
@@ -31,7 +31,7 @@ func DescribeChanges(old, next *Configuration) (lines []string) {
 		}
 	}
 	for i := range old.Members {
-		if m := &old.Members[i]; next.MemberAt(m.Address) < 0 && !next.WasEvicted(m.Life) && !old.IsStandIn(i) {
+		if m := &old.Members[i]; next.MemberAt(m.Address) < 0 && !next.WasEvicted(m.Life) && !old.IsProxy(i) {
 			addf("%s was deleted from the view", m.Address)
 		}
 	}

@@ -18,7 +18,8 @@
 //	apply_entry.go             the conditions and effects of invite, remove and add-member
 //	entry_outcome.go           the results of entries
 //	join_leave.go              incarnations that join, leave (C5) or are expelled
-//	stand_in.go                incarnations that run while the volumes of members are missing (C3b)
+//	proxy.go                   incarnations that forward requests while the volumes of members are missing
+//	interim.go                 the assignments that they get until the minimum release is 0.8.0 (C3b)
 //	report_rounds.go           reports of nodes, and the last writes of closed replica ids (C1)
 //	last_backup.go             the time of the last verified backup
 //	losses.go                  the finals of dead replica ids after their retirement, and slots that had no owner
@@ -74,7 +75,7 @@ type Member struct {
 	LastRequest uint64        // number of this incarnation's last administrative request
 	LastOutcome Outcome       // outcome of that request
 
-	Replica causal.ReplicaID // its replica id in Shard, or that of its Interim assignment
+	Replica causal.ReplicaID // its replica id in Shard
 	Shard   shard.ID         // zero if unassigned
 }
 
@@ -92,7 +93,7 @@ type Configuration struct {
 	Secret      token.Secret
 	Index       uint64          // index of the last entry that changed anything; bootstrap is entry 1
 	Epoch       uint64          // incremented by each entry that changes members or assignments
-	Members     []Member        // sorted by address; see IsStandIn
+	Members     []Member        // sorted by address; see IsProxy
 	Ended       []IncarnationID // sorted incarnations of former members, which never return
 	Layout      *shard.Layout
 	Target      *shard.Layout // the target layout while a reshard is Copying; otherwise nil
@@ -142,7 +143,6 @@ type Shard struct {
 	Slots    shard.Set
 	Members  []int              // its owners and learners, as ascending indexes into Configuration.Members
 	Serving  []int              // the owners among Members
-	StandIns []int              // the members with an Interim assignment, which are not among Members
 	Replicas []causal.ReplicaID // every unretired replica id of a node that was assigned any of its slots
 }
 
@@ -165,11 +165,6 @@ func (c *Configuration) computeDerivedFields() {
 		m := &c.Members[i]
 		m.Replica = 0
 		m.Shard = 0
-		if a := c.interimAssignment(m.Life); a != nil {
-			m.Replica = a.Replica
-			s := &c.Shards[a.Shard-1]
-			s.StandIns = append(s.StandIns, i)
-		}
 		a := c.currentAssignment(m.Life)
 		if a == nil {
 			continue
@@ -214,7 +209,7 @@ func (c *Configuration) currentAssignment(incarnation IncarnationID) *Assignment
 // over.
 func (c *Configuration) AllReplicasServing() bool { return c.settled }
 
-// MemberAt returns the index of the member with the given address, or -1. It never returns a stand-in.
+// MemberAt returns the index of the member with the given address, or -1. It never returns a proxy.
 func (c *Configuration) MemberAt(address string) int {
 	i, ok := c.searchMember(address)
 	if !ok {

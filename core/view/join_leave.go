@@ -13,8 +13,8 @@ func (e Enter) apply(c *pendingConfig) Outcome {
 	i := c.MemberAt(e.Address)
 	known := c.MemberOf(e.Life)
 	switch {
-	case c.HasStandIn(i) && known == i+1 && e.Instead == c.Members[i].Life:
-		c.promoteStandInOf(i)
+	case c.HasProxy(i) && known == i+1 && e.Instead == c.Members[i].Life:
+		c.promoteProxyOf(i)
 	case e.Life == 0 || c.HasEnded(e.Life) || known >= 0 && known != i:
 		return Outcome{Result: Refused}
 	case known >= 0:
@@ -27,7 +27,7 @@ func (e Enter) apply(c *pendingConfig) Outcome {
 		c.Members[i].Life = e.Life
 		c.startEpoch()
 	default:
-		c.expelStandInOf(i)
+		c.expelProxyOf(i)
 		c.replaceIncarnation(&c.Members[i], e.Life)
 	}
 	return Outcome{Result: Done}
@@ -80,9 +80,9 @@ func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
 }
 
 // expelMember removes the member at index i without waiting for it to hand over its data. Its incarnation can never
-// rejoin. Its stand-in is removed with it.
+// rejoin. Its proxy is removed with it.
 func (c *pendingConfig) expelMember(i int) {
-	c.expelStandInOf(i)
+	c.expelProxyOf(i)
 	if incarnation := c.Members[i].Life; incarnation != 0 {
 		c.endIncarnation(incarnation)
 	}
@@ -101,11 +101,11 @@ func (e VoterRemoved) apply(c *pendingConfig) Outcome {
 	return Outcome{}
 }
 
-// apply removes a leaving member or a stand-in without waiting for it to hand over its data. A delayed Expel entry has no
+// apply removes a leaving member or a proxy without waiting for it to hand over its data. A delayed Expel entry has no
 // effect if the node that it names is neither any more.
 func (e Expel) apply(c *pendingConfig) Outcome {
 	for i := range c.Members {
-		if m := &c.Members[i]; m.Life == e.Life && (m.Leaving || c.IsStandIn(i)) {
+		if m := &c.Members[i]; m.Life == e.Life && (m.Leaving || c.IsProxy(i)) {
 			c.expelMember(i)
 			return Outcome{Result: Done}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // Entry is an entry of the configuration log: a Request, Enter, Report, VoterRemoved, Expel, Seal, Upgrade, Locate,
-// Restored, PartReport, AcceptRestore, Evict, Substitute, StandIn, Declare, Advance or BackedUp. An entry only records a
+// Restored, PartReport, AcceptRestore, Evict, Substitute, Proxy, Declare, Advance or BackedUp. An entry only records a
 // request or an observation. Configuration.Apply computes the changes that follow.
 type Entry interface {
 	kind() byte
@@ -81,7 +81,7 @@ type Report struct {
 type VoterRemoved struct{ Life IncarnationID }
 
 // Expel removes a leaving incarnation without waiting for its handover, for example because it has been silent for
-// too long, or a stand-in whose member has returned. Writes that only it holds are lost.
+// too long, or a proxy whose member has returned. Writes that only it holds are lost.
 type Expel struct{ Life IncarnationID }
 
 const (
@@ -106,7 +106,7 @@ const (
 	kindEvict         = 16
 	kindSubstitute    = 17
 
-	kindStandIn      = 18
+	kindProxy        = 18
 	kindReconfigure  = 19
 	kindAdvance      = 20
 	kindDeclare      = 21
@@ -129,7 +129,7 @@ func (e Upgrade) kind() byte      { return kindUpgrade }
 func (e Restored) kind() byte     { return kindRestored }
 func (e Evict) kind() byte        { return kindEvict }
 func (e Substitute) kind() byte   { return kindSubstitute }
-func (e StandIn) kind() byte      { return kindStandIn }
+func (e Proxy) kind() byte        { return kindProxy }
 func (o Reconfigure) kind() byte  { return kindReconfigure }
 func (e Advance) kind() byte      { return kindAdvance }
 func (e Declare) kind() byte      { return kindDeclare }
@@ -154,8 +154,8 @@ func ReadEntry(r *codec.Reader) Entry {
 	switch kind := r.Byte(); kind {
 	case kindEnter:
 		e = Enter{Address: r.String(), Life: IncarnationID(r.Fixed64()), Instead: IncarnationID(r.Fixed64())}
-	case kindStandIn:
-		e = StandIn{Address: r.String(), Life: IncarnationID(r.Fixed64()), After: IncarnationID(r.Fixed64())}
+	case kindProxy:
+		e = Proxy{Address: r.String(), Life: IncarnationID(r.Fixed64()), After: IncarnationID(r.Fixed64())}
 	case kindUnseat:
 		e = VoterRemoved{Life: IncarnationID(r.Fixed64())}
 	case kindExpel:
@@ -247,7 +247,7 @@ func (e Enter) append(buf []byte) []byte {
 	return codec.AppendFixed64(buf, uint64(e.Instead))
 }
 
-func (e StandIn) append(buf []byte) []byte {
+func (e Proxy) append(buf []byte) []byte {
 	return Enter{Address: e.Address, Life: e.Life, Instead: e.After}.append(buf)
 }
 

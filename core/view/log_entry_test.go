@@ -29,7 +29,7 @@ func entries() []view.Entry {
 		view.Upgrade{Release: release.V050, Epoch: 1, Time: 1 << 60}, view.Seal{Final: causal.Dot{Replica: 5, Seq: 3e9 + 1}, Time: 1 << 60},
 		view.Restored{Life: 9}, view.AcceptRestore{Backup: 1 << 63},
 		view.PartReport{Life: 9, Part: view.BackupPart{Backup: view.Backup{ID: 1 << 63, Source: 5, Time: "noon"}, Index: 2, Count: 1024}, Imported: true},
-		view.StandIn{Address: "a:1", Life: 9, After: 3},
+		view.Proxy{Address: "a:1", Life: 9, After: 3},
 		view.Evict{Life: 9, Epoch: 4, Down: []view.IncarnationID{3, 9}}, view.Substitute{Spare: 1 << 63, For: 9, Epoch: 5},
 		view.Declare{ReplicaCount: 3},
 		view.BackedUp{Time: 9, Instead: 3},

@@ -49,7 +49,7 @@ type observed struct {
 
 func (c observed) isAvailable(life IncarnationID) bool {
 	i := c.MemberOf(life)
-	return i >= 0 && !c.HasStandIn(i) && !slices.Contains(c.seen.Unavailable, life)
+	return i >= 0 && !c.HasProxy(i) && !slices.Contains(c.seen.Unavailable, life)
 }
 
 func (c observed) isUp(m *Member) bool      { return c.isAvailable(m.Life) }
@@ -99,7 +99,7 @@ func (c observed) hasQuorum(l *ShardLog) bool {
 func (c observed) voterMargin() (margin int) {
 	for i := range c.Members {
 		switch other := &c.Members[i]; {
-		case other.Life == 0 || other.Leaving || c.IsStandIn(i):
+		case other.Life == 0 || other.Leaving || c.IsProxy(i):
 		case c.isUp(other):
 			margin++
 		case !slices.Contains(c.seen.NonVoters, other.Life):

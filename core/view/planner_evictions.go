@@ -12,11 +12,11 @@ const obstacleOfPoll = "not all members that are up agree: one of them still hea
 	"or has another --replace-after"
 
 // evictOverdueMembers advances the evictions. With a replica count, it skips the members that an operator has removed,
-// which removeMembers handles, and the stand-ins, which end with their members.
+// which removeMembers handles, and the proxies, which end with their members.
 func (p *planner) evictOverdueMembers() {
 	for _, life := range p.seen.Overdue {
 		i := p.MemberOf(life)
-		if i < 0 || p.ReplicaCount > 0 && (p.Members[i].Draining || p.Members[i].Leaving || p.IsStandIn(i)) {
+		if i < 0 || p.ReplicaCount > 0 && (p.Members[i].Draining || p.Members[i].Leaving || p.IsProxy(i)) {
 			continue
 		}
 		m := &p.Members[i]

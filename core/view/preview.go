@@ -96,7 +96,7 @@ func (c observed) stepsInProgress(begun, settled observed) (steps []Step) {
 	for i, m := range c.Members {
 		at := settled.MemberAt(m.Address)
 		switch held := c.AssignmentsOf(m.Life); {
-		case c.IsStandIn(i):
+		case c.IsProxy(i):
 		case at < 0:
 			steps = append(steps, Step{Kind: StepLeave, Member: m.Address})
 		case !c.isOwner(&m) && settled.isOwner(&settled.Members[at]):

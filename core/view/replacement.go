@@ -179,10 +179,10 @@ func (c *Configuration) planSubstitute(place Vacancy, down []IncarnationID) Entr
 	return Substitute{Spare: best.Life, For: place.Life, Epoch: c.Epoch}
 }
 
-// isSpare reports whether an incarnation is a member that has no shard, and is neither being removed nor a stand-in.
+// isSpare reports whether an incarnation is a member that has no shard, and is neither being removed nor a proxy.
 func (c *Configuration) isSpare(incarnation IncarnationID) bool {
 	i := c.MemberOf(incarnation)
-	return i >= 0 && c.Members[i].Shard == 0 && !c.Members[i].Leaving && !c.Members[i].Draining && !c.IsStandIn(i)
+	return i >= 0 && c.Members[i].Shard == 0 && !c.Members[i].Leaving && !c.Members[i].Draining && !c.IsProxy(i)
 }
 
 func (e Evict) apply(c *pendingConfig) Outcome {
@@ -199,7 +199,7 @@ func (e Evict) apply(c *pendingConfig) Outcome {
 	}
 	if !c.Members[i].Leaving {
 		c.Evicted = append(slices.Clone(c.Evicted), e.Life)
-		if c.HasStandIn(i) {
+		if c.HasProxy(i) {
 			c.Evicted = append(c.Evicted, c.Members[i+1].Life)
 		}
 		slices.Sort(c.Evicted)

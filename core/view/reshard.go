@@ -84,7 +84,7 @@ type reshardCandidate struct {
 func (c *Configuration) reshardCandidates(reachable []string) (up, down []reshardCandidate) {
 	for i := range c.Members {
 		m := &c.Members[i]
-		if m.Life == 0 || m.Leaving || m.Draining || c.IsStandIn(i) {
+		if m.Life == 0 || m.Leaving || m.Draining || c.IsProxy(i) {
 			continue
 		}
 		s := reshardCandidate{incarnation: m.Life, member: m}
@@ -92,7 +92,7 @@ func (c *Configuration) reshardCandidates(reachable []string) (up, down []reshar
 			s.home = a.Shard
 			s.stage = a.Stage
 		}
-		if slices.Contains(reachable, m.Address) && !c.HasStandIn(i) {
+		if slices.Contains(reachable, m.Address) && !c.HasProxy(i) {
 			up = append(up, s)
 		} else {
 			down = append(down, s)

@@ -69,8 +69,8 @@ func clusterForPreview(t *testing.T, d *datadriven.TestData) *view.Configuration
 			entries = append(entries, view.Enter{Address: address, Life: m.Life}, view.Locate{Life: m.Life, Location: m.Location})
 		}
 	}
-	if d.HasArg("stand-in") {
-		entries = append(entries, view.StandIn{Address: "a", Life: life("a2"), After: life("a1")})
+	if d.HasArg("proxy") {
+		entries = append(entries, view.Proxy{Address: "a", Life: life("a2"), After: life("a1")})
 	}
 	return applyAll(view.InitialConfiguration(proposal), entries...)
 }

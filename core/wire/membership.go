@@ -137,19 +137,19 @@ func (b *Enter) read(r *codec.Reader) {
 	b.Address, b.Instead = r.String(), view.IncarnationID(r.Fixed64())
 }
 
-// StandIn is like Enter, for a node that may not replace the member at its address; see view.StandIn.
-type StandIn struct {
+// Proxy is like Enter, for a node that may not replace the member at its address; see view.Proxy.
+type Proxy struct {
 	Address string
 	After   view.IncarnationID
 }
 
-func (*StandIn) kind() kind { return kindStandIn }
+func (*Proxy) kind() kind { return kindProxy }
 
-func (b *StandIn) append(buf []byte) []byte {
+func (b *Proxy) append(buf []byte) []byte {
 	return codec.AppendFixed64(codec.AppendString(buf, b.Address), uint64(b.After))
 }
 
-func (b *StandIn) read(r *codec.Reader) {
+func (b *Proxy) read(r *codec.Reader) {
 	b.Address = r.String()
 	b.After = view.IncarnationID(r.Fixed64())
 }

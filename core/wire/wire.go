@@ -106,7 +106,7 @@ const (
 	kindTimed kind = 39 // since 0.7.0: the header and any Route are followed by Times, and then by the type of the body
 
 	// Since 0.7.0.
-	kindStandIn      kind = 40
+	kindProxy        kind = 40
 	kindMissingWrite kind = 41
 
 	kindEnd kind = 42
@@ -135,8 +135,8 @@ func newBody(k kind) Body {
 		return new(Forward)
 	case kindReply:
 		return new(Reply)
-	case kindStandIn:
-		return new(StandIn)
+	case kindProxy:
+		return new(Proxy)
 	case kindEnter:
 		return new(Enter)
 	case kindConfiguration:

@@ -176,7 +176,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 			}
 			return b
 		},
-		func(t *rapid.T) wire.Body { return &wire.StandIn{Address: "c:1", After: view.IncarnationID(number(t))} },
+		func(t *rapid.T) wire.Body { return &wire.Proxy{Address: "c:1", After: view.IncarnationID(number(t))} },
 		func(t *rapid.T) wire.Body { return &wire.Enter{Address: "c:1", Instead: view.IncarnationID(number(t))} },
 		func(t *rapid.T) wire.Body { return &wire.Configuration{Encoded: drawBytes(t)} },
 		func(t *rapid.T) wire.Body { return &wire.Raft{Payload: drawBytes(t)} },

@@ -11,6 +11,9 @@ import (
 // scalingName names the scenario in which every seed has a replica count.
 const scalingName = "mixed-scaling"
 
+// proxiesName names the scenario in which nodes without their volumes forward requests.
+const proxiesName = "mixed-proxies"
+
 // The scenarios of package mixed take only the modifiers that do not change the workload.
 var mixedRows = []struct {
 	mixed.Scenario
@@ -28,7 +31,7 @@ var mixedRows = []struct {
 	{mixed.Scenario{ID: "mixed-settings", Nodes: 6, Shards: 2, Consistency: workload.AllSettings}, 100, "the same as mixed, with strong, default and available clients"},
 	{mixed.Scenario{ID: "mixed-regions", Nodes: 9, Shards: 3, Regions: 3}, 60, "the same on three shards that span three distant regions, one of which fails"},
 	{
-		mixed.Scenario{ID: "mixed-stand-ins", Nodes: 6, Shards: 3, StandIns: true, Modifiers: []string{mixed.MissingVolumes}},
+		mixed.Scenario{ID: proxiesName, Nodes: 6, Shards: 3, Proxies: true, Modifiers: []string{mixed.MissingVolumes}},
 		60, "the same on three shards of two nodes, with plain requests while volumes are missing",
 	},
 	{
@@ -40,6 +43,9 @@ var mixedRows = []struct {
 
 // findMixed returns the mixed scenario with a name, or nil.
 func findMixed(name string) lab.System {
+	if name == "mixed-stand-ins" { // in the capsules of release 0.7.0
+		name = proxiesName
+	}
 	for _, row := range mixedRows {
 		if row.ID == name {
 			return row.Scenario

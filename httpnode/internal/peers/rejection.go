@@ -69,7 +69,7 @@ func (t *Transport) RejectedByPeersReason(c *view.Configuration, up func(member 
 	verb := "is rejected by"
 	reason := ""
 	for i := range c.Members {
-		if c.HasStandIn(i) { // each address counts once
+		if c.HasProxy(i) { // each address counts once
 			continue
 		}
 		p := t.peers[c.Members[i].Address]

@@ -84,11 +84,11 @@ func StaleEntryReason(c *view.Configuration, entry view.Entry) string {
 		if at := c.MemberAt(e.Address); at >= 0 {
 			instead = c.Members[at].Life
 		}
-		isMember := c.MemberOf(e.Life) >= 0 && !(c.IsStandIn(c.MemberOf(e.Life)) && c.LatestAt(e.Address) == e.Life)
+		isMember := c.MemberOf(e.Life) >= 0 && !(c.IsProxy(c.MemberOf(e.Life)) && c.LatestAt(e.Address) == e.Life)
 		if c.HasEnded(e.Life) || isMember || e.Instead != instead {
 			return "the incarnation has ended, is already a member, or names the wrong predecessor"
 		}
-	case view.StandIn:
+	case view.Proxy:
 		if c.HasEnded(e.Life) || c.MemberOf(e.Life) >= 0 || e.After != c.LatestAt(e.Address) {
 			return "the incarnation has ended, is already a member, or names the wrong predecessor"
 		}
@@ -97,7 +97,7 @@ func StaleEntryReason(c *view.Configuration, entry view.Entry) string {
 			return "the incarnation is not being removed"
 		}
 	case view.Expel:
-		if !leaving(e.Life) && !c.IsStandIn(c.MemberOf(e.Life)) {
+		if !leaving(e.Life) && !c.IsProxy(c.MemberOf(e.Life)) {
 			return "the incarnation is not being removed"
 		}
 	case view.Evict:
@@ -213,20 +213,20 @@ func (w *logFuzzer) randomEntry() view.Entry {
 			return view.Request{By: m.Life, Number: m.LastRequest + 1, Operation: w.randomAdminOperation()}
 		}
 	case 2:
-		if at := w.c.MemberOf(m.Life); w.c.IsStandIn(at) {
+		if at := w.c.MemberOf(m.Life); w.c.IsProxy(at) {
 			return view.Enter{Address: m.Address, Life: m.Life, Instead: w.c.Members[at-1].Life}
 		}
 		w.born++
 		return view.Enter{Address: m.Address, Life: w.born, Instead: m.Life}
 	case 3:
-		if m.Leaving && w.draw.Below(4) == 0 || w.c.IsStandIn(w.c.MemberOf(m.Life)) {
+		if m.Leaving && w.draw.Below(4) == 0 || w.c.IsProxy(w.c.MemberOf(m.Life)) {
 			return view.Expel{Life: m.Life}
 		}
 	case 4, 5:
 		return view.VoterRemoved{Life: m.Life}
 	case 8, 9:
 		w.born++
-		return view.StandIn{Address: m.Address, Life: w.born, After: m.Life}
+		return view.Proxy{Address: m.Address, Life: w.born, After: m.Life}
 	case 6, 7:
 		if len(w.c.Logs) > 0 {
 			return w.sealOf(&w.c.Logs[w.draw.Below(uint64(len(w.c.Logs)))])

@@ -44,7 +44,7 @@ func HoldsSlotAtStage(c *view.Configuration, incarnation view.IncarnationID, slo
 		return false
 	}
 	for a := range PointersTo(c.Assignments) {
-		if a.Life == incarnation && a.Stage >= from && a.Stage != view.Closed && a.Slots.Has(slot) {
+		if a.Life == incarnation && a.Stage >= from && a.IsActive() && a.Slots.Has(slot) {
 			return true
 		}
 	}

@@ -64,8 +64,9 @@ func (r *Run) observeRemovals(before *view.Configuration) {
 		if r.Known.Newest.MemberAt(m.Address) < 0 {
 			r.Impact.Removed |= netsim.Nodes(server)
 		}
-		if before.IsStandIn(before.MemberOf(m.Life)) {
-			r.Impact.volumes.endedStandIns++
+		if before.IsProxy(before.MemberOf(m.Life)) {
+			r.Impact.volumes.endedProxies++
+			continue // it holds no writes
 		}
 		r.observeReplacedVolume(m.Life)
 		requested := r.removalRequestedAt(m)

@@ -75,13 +75,13 @@ func (r *Run) isMemberDead(m view.Member) bool {
 }
 
 // CountLosses returns the number of wiped disks and dead nodes, or that of ended incarnations if it is higher. The latter
-// omits stand-ins, which never confirm a write.
+// omits proxies, which hold no writes.
 func (r *Run) CountLosses() int {
 	losses := r.Impact.Wipes + r.World.Killed().Len()
 	if r.Known.Newest == nil {
 		return losses
 	}
-	return max(losses, len(r.Known.Newest.Ended)-r.Impact.volumes.endedStandIns)
+	return max(losses, len(r.Known.Newest.Ended)-r.Impact.volumes.endedProxies)
 }
 
 // accountForLosses updates the harness after the faults have ended. Writes held only by permanently dead nodes are

@@ -18,7 +18,7 @@ type missingVolumes struct {
 	away  map[int]*Server      // by server: the last process on its volume, while others run without it
 	lives []view.IncarnationID // the incarnations on these volumes, and on the temporary disks
 
-	endedStandIns int
+	endedProxies int
 }
 
 // admitUnmount reports whether nodes may start without their volumes. A node that rejoins loses its temporary disk when
@@ -27,7 +27,7 @@ func (r *Run) admitUnmount(nodes netsim.NodeSet) bool {
 	if r.needsInitialMembers() || r.Known.Newest.AwaitsRestore() || hasFault(r.Schedule, netsim.FalseSync) {
 		return false
 	}
-	if r.Known.Newest.AwaitsUpgrade() { // the configuration cannot record stand-ins and losses yet
+	if r.Known.Newest.AwaitsUpgrade() { // the configuration cannot record proxies and losses yet
 		return false
 	}
 	intact := loss{run: r}
@@ -72,7 +72,7 @@ func (r *Run) areMajoritiesOfShards(nodes netsim.NodeSet) bool {
 func (r *Run) admitReshard() bool {
 	temporary := 0
 	for i, s := range r.Servers {
-		if r.Impact.volumes.away[i] != nil && !s.IsStandIn() {
+		if r.Impact.volumes.away[i] != nil && !s.IsProxy() {
 			temporary++
 		}
 	}
@@ -154,15 +154,15 @@ func (r *Run) diskHolders() []*Server {
 	return holders
 }
 
-// IsStandIn reports whether the process knows that it stands in for a member whose volume is missing.
-func (s *Server) IsStandIn() bool {
-	return s.Adopted != nil && s.Adopted.IsStandIn(s.Adopted.MemberOf(s.Life))
+// IsProxy reports whether the process knows that it is the proxy of a member whose volume is missing.
+func (s *Server) IsProxy() bool {
+	return s.Adopted != nil && s.Adopted.IsProxy(s.Adopted.MemberOf(s.Life))
 }
 
 // acceptRealLosses applies the manual's remedy to a node that waits for a volume which cannot return. After a false sync,
 // the members may disagree on the incarnation at its address, so all are accepted.
 func (r *Run) acceptRealLosses(s *Server) {
-	if s.Adopted != nil && !s.IsStandIn() && !r.Impact.DiskLied {
+	if s.Adopted != nil && !s.IsProxy() && !r.Impact.DiskLied {
 		return
 	}
 	for _, known := range r.Known.incarnations {

@@ -55,7 +55,7 @@ func (r *Run) AreFastClocksOutvoted() bool {
 // CountJoined returns the number of members that have an incarnation, and thus a clock.
 func CountJoined(c *view.Configuration) (count int) {
 	for i := range c.Members {
-		if c.Members[i].Life != 0 && !c.IsStandIn(i) {
+		if c.Members[i].Life != 0 && !c.IsProxy(i) {
 			count++
 		}
 	}

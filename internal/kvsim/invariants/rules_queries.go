@@ -73,12 +73,12 @@ func expectedQueryResponse(c *view.Configuration, self view.IncarnationID, query
 	closed := false
 	for a := range harness.PointersTo(c.Assignments) {
 		closed = closed || a.Stage == view.Closed
-		if a.Stage != view.Closed && a.Stage != view.Interim && !a.Target {
+		if a.IsActive() && !a.Target {
 			shardOf[a.Life] = a.Shard
 		}
 	}
-	if i := c.MemberOf(self); i >= 0 && c.IsStandIn(i) {
-		self = c.Members[i-1].Life // a stand-in reports the shard of its member
+	if i := c.MemberOf(self); i >= 0 && c.IsProxy(i) {
+		self = c.Members[i-1].Life // a proxy reports the shard of its member
 	}
 	switch op := query.Op; {
 	case op == wire.OpNodeShard && shardOf[self] == 0, isShardQuery(op) && (query.Shard == 0 || int(query.Shard) > shards):

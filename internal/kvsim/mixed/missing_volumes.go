@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/impact"
@@ -52,7 +53,7 @@ func (s Scenario) missingVolumeFaults(c *harness.Cluster, seed netsim.Seed) nets
 // the earlier sessions depend on these volumes. In a quarter of the seeds, a longer outage replaces the other faults.
 func (s Scenario) withPlainRequestsWithoutVolumes(c lab.Case) lab.Case {
 	at := slices.IndexFunc(c.Faults, func(f netsim.Fault) bool { return f.Kind == netsim.Unmount })
-	if at < 0 || !s.StandIns {
+	if at < 0 || !s.Proxies {
 		return c
 	}
 	from := c.Faults[at].At
@@ -78,14 +79,14 @@ func (s Scenario) withPlainRequestsWithoutVolumes(c lab.Case) lab.Case {
 	return c
 }
 
-// standInTime is the time in which nodes without their volumes must join. An election takes up to 2.4 s, and
+// proxyTime is the time in which nodes without their volumes must join. An election takes up to 2.4 s, and
 // each of the two rounds of Hello messages that follow up to 0.4 s.
-const standInTime = 4 * second
+const proxyTime = 4 * second
 
 var servesWithoutVolumes = oracle.Rule{
 	Name: "liveness.plain_needs_no_volume",
 	Description: "every node serves a GET, PUT or DELETE without options or a token, if the only fault so far is that fewer than half " +
-		"of the nodes have been running without their volumes for 4 s",
+		"of the nodes have been running without their volumes for 4 s, and an owner of the key has its volume",
 }
 
 // checkServiceWithoutVolumes returns a violation of servesWithoutVolumes, or nil.
@@ -96,18 +97,18 @@ func (r *run) checkServiceWithoutVolumes() *oracle.Violation {
 		q := a.Request
 		isPlain := q.Op.AppliesToKey() && !q.If.Asked && !q.Quorum && q.Copies == core.CopiesOne && len(q.Tokens) == 0
 		isUnserved := a.Response != nil && (a.Response.Status == wire.StatusShardDown || a.Response.Status == wire.StatusForming)
-		if isPlain && isUnserved && r.lacksOnlyVolumes(a.At-standInTime, netsim.Time(call.Returned)) {
+		if isPlain && isUnserved && r.lacksOnlyVolumes(q.Key, a.At-proxyTime, netsim.Time(call.Returned)) {
 			return &oracle.Violation{Rule: servesWithoutVolumes.Name, Call: i, Explanation: fmt.Sprintf(
 				"%s was rejected at %s, although it depends on nothing, and all nodes had been running for %v",
-				call.Name, r.Names[a.Node], standInTime)}
+				call.Name, r.Names[a.Node], proxyTime)}
 		}
 	}
 	return nil
 }
 
 // lacksOnlyVolumes reports whether some volumes were missing throughout a period, but fewer than half of those of the
-// voters, and the cluster has had no other fault and no operator until then.
-func (r *run) lacksOnlyVolumes(from, to netsim.Time) bool {
+// voters, and not those of all owners of key. The cluster must have had no other fault and no operator until then.
+func (r *run) lacksOnlyVolumes(key string, from, to netsim.Time) bool {
 	var nodes netsim.NodeSet
 	for f := range harness.PointersTo(r.faults) {
 		if !impact.Overlaps(f, 0, to) {
@@ -118,7 +119,12 @@ func (r *run) lacksOnlyVolumes(from, to netsim.Time) bool {
 		}
 		nodes |= f.Effect.Nodes
 	}
-	return nodes != 0 && 2*nodes.Len() < min(r.founders(), consensus.MaxVoters) && len(r.operators) == 0
+	c := r.layoutAt(from).Configuration
+	if c == nil || nodes == 0 || 2*nodes.Len() >= min(r.founders(), consensus.MaxVoters) || len(r.operators) > 0 {
+		return false
+	}
+	hasVolume := func(owner int) bool { return !nodes.Has(r.ServerAt(c.Members[owner].Address)) }
+	return slices.ContainsFunc(c.Shard(c.Layout.Owner(shard.SlotOf(key))).Serving, hasVolume)
 }
 
 // initialOwners returns the nodes to which the bootstrap assigns the shard with the given index.

@@ -53,8 +53,8 @@ type Scenario struct {
 	CutsLinks bool
 	// Securing gives the nodes different settings for authentication; see workload.Securing.
 	Securing bool
-	// StandIns makes some requests plain while the modifier MissingVolumes is in effect.
-	StandIns bool
+	// Proxies makes some requests plain while the modifier MissingVolumes is in effect.
+	Proxies bool
 	// Scaling gives the cluster a replica count, and adds the operators and the rules of package scaling. Nodes and Shards
 	// are then the most that a seed starts with.
 	Scaling bool

@@ -20,7 +20,7 @@ var _ = define(harness.AdminRules, harness.Rule{
 		reconfigure, _ := request.Operation.(view.Reconfigure)
 		evict, _ := o.Entry.(view.Evict)
 		for m := range harness.PointersTo(o.Before.Members) {
-			if o.Before.IsStandIn(o.Before.MemberOf(m.Life)) {
+			if o.Before.IsProxy(o.Before.MemberOf(m.Life)) {
 				continue // its address is judged with its member
 			}
 			isRequested := m.Leaving || m.Draining || m.Address == remove.Address ||
@@ -81,7 +81,7 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 		started := after.Reshard.Started == d.Index && after.Reshard.Count == op.Count
 		up := slices.DeleteFunc(slices.Clone(op.Up), func(a string) bool {
 			at := before.MemberAt(a)
-			return !IsStaying(before, a) || before.Members[at].Life == 0 || before.HasStandIn(at)
+			return !IsStaying(before, a) || before.Members[at].Life == 0 || before.HasProxy(at)
 		})
 		allowed = map[view.Result]bool{
 			view.Busy:   copying,

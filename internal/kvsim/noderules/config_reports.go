@@ -145,8 +145,8 @@ func isEndedByEntry(entry view.Entry, incarnation view.IncarnationID, c *view.Co
 	switch e := entry.(type) {
 	case view.Enter:
 		return at >= 0 && e.Address == c.Members[at].Address
-	case view.StandIn: // it replaces an earlier stand-in, but never the member
-		return c.IsStandIn(at) && e.Address == c.Members[at].Address && e.After == incarnation
+	case view.Proxy: // it replaces an earlier proxy, but never the member
+		return c.IsProxy(at) && e.Address == c.Members[at].Address && e.After == incarnation
 	case view.Evict:
 		return e.Life == incarnation
 	case view.Expel:

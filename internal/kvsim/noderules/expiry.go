@@ -72,9 +72,6 @@ var _ = define(harness.ExpiryRules, harness.Rule{
 			pull.Full && from.Machine.TombstoneWatermark().Clock >= own.Clock || !pull.Full && !requestsCollectedWrites(o.Server.Adopted, pull, own.Vector) {
 			return nil
 		}
-		if c := o.Server.Adopted; o.Server.IsStandIn() && c.IsStandIn(c.MemberOf(from.Life)) {
-			return nil // neither has ever held the writes that the watermark covers
-		}
 		if pull.Full && pull.Watermark >= own.Clock && r.Impact.DiskLied && r.ExemptAt(harness.DiskHasLied, 0, netsim.Nodes(from.ID())) {
 			return nil // an earlier process knew the watermark and sent the pull; this one drops the response
 		}

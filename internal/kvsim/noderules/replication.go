@@ -169,17 +169,13 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 
 var _ = define(harness.ReplicationRules, harness.Rule{
 	Name: "copy.mends_what_is_complete", Spec: 8, At: harness.AtSendTransfer, NeedsHonestDisk: true,
-	Description: "A node requests missing writes only for slots of which it has completed a full state transfer. " +
-		"A stand-in requests them only from other stand-ins.",
+	Description: "A node requests missing writes only for slots of which it has completed a full state transfer.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		if o.Server.Adopted != o.Server.Former || r.Output.Forget {
 			return nil // it may have sent the request before a new configuration or incarnation invalidated its transfer
 		}
 		complete := o.Server.Machine.FullyCopiedSlots()
-		for send, pull := range harness.SentBodies[*wire.Pull](r) {
-			if c := o.Server.Adopted; o.Server.IsStandIn() && c.IsStandIn(c.MemberOf(send.Message.To)) {
-				continue
-			}
+		for _, pull := range harness.SentBodies[*wire.Pull](r) {
 			if !pull.Full && pull.Boot == 0 && !complete.Contains(&pull.Slots) {
 				return fmt.Errorf("%s requested missing writes for slots of which it has not completed a full state transfer", r.Names[o.Server.Index])
 			}

@@ -95,7 +95,7 @@ func classOfBody(body wire.Body) string {
 			return "log.vote"
 		}
 		return "log.candidacy"
-	case *wire.Hello, *wire.Welcome, *wire.BootstrapVote, *wire.Enter, *wire.StandIn:
+	case *wire.Hello, *wire.Welcome, *wire.BootstrapVote, *wire.Enter, *wire.Proxy:
 		return "join"
 	case *wire.Raft:
 		return "raft"

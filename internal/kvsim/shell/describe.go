@@ -88,8 +88,8 @@ func describeMessage(m *wire.Message) string {
 		return "hello"
 	case *wire.Welcome:
 		return fmt.Sprintf("welcome, bootstrapped %t", b.Formed)
-	case *wire.StandIn:
-		return fmt.Sprintf("join request of %s, as a stand-in after incarnation %s", b.Address, b.After)
+	case *wire.Proxy:
+		return fmt.Sprintf("join request of %s, as a proxy after incarnation %s", b.Address, b.After)
 	case *wire.Enter:
 		return fmt.Sprintf("join request of %s, replacing incarnation %s", b.Address, b.Instead)
 	case *wire.Configuration:

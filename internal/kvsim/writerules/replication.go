@@ -15,7 +15,7 @@ import (
 
 var _ = define(harness.ReplicationRules, harness.Rule{
 	Name: "dot.is_an_owners", Spec: 8, At: harness.AtNewWrite | harness.AtImport, Severity: harness.SeverityGuard,
-	Description: "A node writes only to slots that it owns, or serves as a stand-in, in the configuration before or after the step.",
+	Description: "A node writes only to slots that it owns, in the configuration before or after the step.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		dot := o.Accepted.Dot
 		for _, c := range []*view.Configuration{o.Server.Machine.Configuration(), o.Server.Former} {
@@ -23,7 +23,7 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 				continue
 			}
 			a := c.Assignment(dot.Replica)
-			isAssigned := a != nil && (a.Stage == view.Serving || a.Stage == view.Interim) && a.Slots.Has(o.NewWrite.Slot)
+			isAssigned := a != nil && a.Stage == view.Serving && a.Slots.Has(o.NewWrite.Slot)
 			if isAssigned && harness.HoldsSlotAtStage(c, o.Server.Life, o.NewWrite.Slot, view.Serving) {
 				return nil
 			}
@@ -50,14 +50,11 @@ var _ = define(harness.ReplicationRules, harness.Rule{
 		}
 		for a := range harness.PointersTo(c.Assignments) {
 			member := c.MemberOf(a.Life)
-			if a.Life == s.Life || a.Stage == view.Closed || member < 0 || !a.Slots.Has(o.NewWrite.Slot) || !s.Machine.IsMemberUp(member) {
+			if a.Life == s.Life || !a.IsActive() || member < 0 || !a.Slots.Has(o.NewWrite.Slot) || !s.Machine.IsMemberUp(member) {
 				continue
 			}
 			if r.Known.Log(dot.Replica) != nil && a.Stage != view.Serving {
 				continue // it gets the entry in a state transfer
-			}
-			if a.Stage == view.Interim && !s.IsStandIn() {
-				continue // a stand-in replicates only other stand-ins
 			}
 			if r.Known.Log(dot.Replica) == nil && s.IsDeferredBy(a.Life, o.NewWrite.Slot) {
 				continue

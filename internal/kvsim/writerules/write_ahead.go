@@ -39,8 +39,8 @@ func checkMessageWaitsForSync(s *harness.Server, r *harness.Run, after core.Posi
 		return err
 	}
 	_, joins := m.Body.(*wire.Enter)
-	_, standsIn := m.Body.(*wire.StandIn)
-	if !joins && !standsIn && m.Cluster != 0 {
+	_, isProxy := m.Body.(*wire.Proxy)
+	if !joins && !isProxy && m.Cluster != 0 {
 		if err := checkWaitsForConfiguration(s, after, m.Epoch); err != nil {
 			return err
 		}

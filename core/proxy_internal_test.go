@@ -11,7 +11,7 @@ import (
 func TestRouteVisitsNoAddressTwice(t *testing.T) {
 	founders := []view.InitialMember{{Address: "a", Life: 1}, {Address: "b", Life: 2}, {Address: "c", Life: 3}}
 	c := view.InitialConfiguration(view.BootstrapProposal{MinRelease: release.V070, ShardCount: 1, Founders: founders})
-	c, _ = c.Apply(c.Index+1, view.StandIn{Address: "b", Life: 9, After: 2})
+	c, _ = c.Apply(c.Index+1, view.Proxy{Address: "b", Life: 9, After: 2})
 	for _, test := range []struct {
 		from, to view.IncarnationID
 		via      []view.IncarnationID
