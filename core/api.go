@@ -48,7 +48,7 @@ type Config struct {
 	RetryInterval      time.Duration // interval between retries of pulls, proxied and forwarded reads, and hellos; 1 s
 	AdministrationWait time.Duration // how long an administrative request waits to be decided; 10 s
 	ReshardPatience    time.Duration // timeout for a reshard without progress, and for a decided request to finish; 30 s
-	RepeatWindow       time.Duration // how long idempotency records are kept; 5 min (at most 1 min for writes without a quorum)
+	RepeatWindow       time.Duration // how long idempotency records are kept; 5 min
 
 	MaxSetBytes     int           // size of a set's JSON text above which inserts are rejected; 128 KiB
 	MaxWaiting      int           // limit on requests waiting for dependencies, and separately for other nodes; 10,000
@@ -168,7 +168,7 @@ type Request struct {
 	Shard  shard.ID     // OpShardMembers, OpKeyCount, OpAddMember, OpList
 	Member string       // OpInvite, OpRemove, OpAddMember: the member's address
 	Count  int          // OpReshard: number of shards, at least 1
-	Copies WriteConcern // OpPut, OpDelete, OpChange: the write concern
+	Copies WriteConcern // OpPut, OpDelete, OpChange: the write concern; CopiesDefault does not apply to OpChange
 	TTL    uint32       // OpPut: seconds until the key expires, unless it is written again; 0 means never
 	If     Condition    // OpPut, OpDelete: the precondition
 
@@ -204,6 +204,10 @@ type Response struct {
 
 	// NoQuorum reports for a plain read that this node sees no quorum of the shard, so that the result may be old.
 	NoQuorum bool
+	// Unconfirmed reports that a write with CopiesDefault has taken effect, but is not known to be on a majority.
+	Unconfirmed bool
+	// Committed reports that an OpPut or OpDelete ran as a command, because it has a condition or its key is guarded.
+	Committed bool
 
 	// Unreadable reports for StatusForming that neither a disk nor another replica has delivered a cold value that the
 	// request needs. The request has had no effect, and Reason names the key.

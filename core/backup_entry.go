@@ -20,7 +20,11 @@ type BackupEntry struct {
 	Deleted bool
 	Time    hlc.Time // timestamp of the write; nonzero and less than 1<<63
 	TTL     uint32   // seconds after Time at which the key expires; 0 means never
+	Guarded bool     // only commands may replace the value; see store.Version.IsGuarded
 }
+
+// entryGuarded is BackupEntry.Guarded, in the byte of flags that store.AppendDeletedAndTTL writes.
+const entryGuarded = 1 << 2
 
 // maxImportTime limits the timestamps of keys imported from a backup. It is in the year 6429. A later timestamp would
 // leave the hybrid clocks little room, and is treated as corruption.
@@ -45,7 +49,11 @@ func (e *BackupEntry) SetExpiry(at hlc.Time) {
 func AppendBackupEntry(buf []byte, s *BackupEntry) []byte {
 	buf = codec.AppendString(buf, s.Key)
 	buf = codec.AppendUint(buf, uint64(s.Time))
+	flags := len(buf)
 	buf = store.AppendDeletedAndTTL(buf, s.Deleted, s.TTL)
+	if s.Guarded {
+		buf[flags] |= entryGuarded
+	}
 	if !s.Deleted {
 		buf = codec.AppendBytes(buf, s.Value)
 	}
@@ -55,7 +63,9 @@ func AppendBackupEntry(buf []byte, s *BackupEntry) []byte {
 // ReadBackupEntry decodes the output of AppendBackupEntry; the result shares no memory with the input.
 func ReadBackupEntry(r *codec.Reader) BackupEntry {
 	s := BackupEntry{Key: r.String(), Time: hlc.Time(r.Uint())}
-	s.Deleted, s.TTL = store.ReadDeletedAndTTL(r)
+	flags := r.Byte()
+	s.Deleted, s.TTL = store.ReadTTLAfterFlags(r, flags&^entryGuarded)
+	s.Guarded = flags&entryGuarded != 0
 	if !s.Deleted {
 		s.Value = bytes.Clone(r.Bytes())
 	}
@@ -131,5 +141,5 @@ func EndOfPartImportRecords(n uint64, part view.BackupPart) []Record {
 }
 
 func backupEntryOfVersion(v *store.Version) BackupEntry {
-	return BackupEntry{Key: v.Key, Value: v.Value, Deleted: v.Deleted, Time: v.Clock(), TTL: v.TTL}
+	return BackupEntry{Key: v.Key, Value: v.Value, Deleted: v.Deleted, Time: v.Clock(), TTL: v.TTL, Guarded: v.IsGuarded()}
 }

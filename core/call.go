@@ -25,6 +25,7 @@ type call struct {
 	context    causal.Context // the request's dependencies
 	ttl        uint32         // time to live of the written value; see store.Version
 	importTime hlc.Time       // original timestamp of an import; otherwise zero
+	guarded    bool           // the imported value is guarded
 	slot       shard.Slot     // the key's slot
 	shard      shard.ID       // the key's shard, or the shard that the request names
 	step       *hidden.Step   // OpStep
@@ -45,7 +46,6 @@ type call struct {
 	after         Position // position that must be durable before it is forwarded, or gets the result of a command
 	dedupRecordAt Position // position of its deduplication record; zero if that is persisted with the reply
 	hold          *hold    // nil unless the call has waited for a transaction's intent
-	reset         resetMode
 
 	waitState
 	forwardState
@@ -74,7 +74,6 @@ type forwardState struct {
 	attempts     []forwardAttempt // forwarded copies in flight; any of them may bring the reply
 	forward      *wire.Forward    // the last message that forwarded the call
 	tries        int              // number of times that the call has been forwarded
-	lateAt       time.Duration    // when the target of the last forward of a plain write begins to reject it as late
 	waitsAtOwner bool             // an owner has replied that the call is waiting there
 }
 
@@ -156,9 +155,10 @@ type callResult struct {
 	have    []byte   // for a listing: the encoded version vector of the shard
 	after   Position // position of all state that the result reveals
 	reason  string
-	lateAt  time.Duration // for an internal task: call.lateAt
 
-	unreadable bool // with wire.StatusForming: no source has delivered a cold value
+	unreadable  bool // with wire.StatusForming: no source has delivered a cold value
+	committed   bool // a write has run as a command
+	unconfirmed bool // see Response.Unconfirmed
 }
 
 func (r *callResult) isWrite() bool { return coordinator.IsWrite(r.status) }

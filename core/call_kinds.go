@@ -21,8 +21,8 @@ func modeOf(op Op, needsQuorum bool) apply.Mode {
 
 // forwardedCondition returns wire.Forward.If, whose field Asked also carries the mode.
 func (c *call) forwardedCondition() Condition {
-	if c.reset == resetPromoted {
-		return Condition{Asked: true, Not: true, Tags: []wire.Tag{{}}} // it always holds, since no value has the zero tag
+	if c.writesGuardedKey() {
+		return wire.Always()
 	}
 	condition := c.condition
 	condition.Asked = c.needsQuorum()
@@ -34,6 +34,11 @@ func (c *call) needsQuorum() bool { return c.mode != apply.Plain }
 
 // isWritingCommand reports whether c is a command other than a read.
 func (c *call) isWritingCommand() bool { return c.mode == apply.Command && c.op.Writes() }
+
+// writesGuardedKey reports whether c is a PUT or DELETE that is a command only because an owner has found its key guarded.
+func (c *call) writesGuardedKey() bool {
+	return c.isWritingCommand() && c.step == nil && !c.condition.Asked
+}
 
 // awaitsLeader reports whether c, an element of the list of waiting commands, has yet to be evaluated. c may be nil.
 func (c *call) awaitsLeader() bool {
@@ -79,8 +84,7 @@ func (c *call) blocksOthers() bool {
 // commitsAtHome reports whether c is the command that evaluates the home shard's part of a transaction, and decides it.
 func (c *call) commitsAtHome() bool { return c.step != nil && c.step.Kind == hidden.Commit }
 
-// overwritesBlindly reports whether c is a plain write that depends on its key only for the status of the response. It
-// must stay available, so it waits only briefly for a decision.
+// overwritesBlindly reports whether c is a plain write that depends on its key only for the status of the response.
 func (c *call) overwritesBlindly() bool {
 	return !c.needsQuorum() && (c.op == wire.OpPut || c.step != nil && (c.step.Kind == hidden.Prepare || c.step.Change.Action == wire.Put))
 }

@@ -143,6 +143,7 @@ func (q *commandQueue) awaitCommit(batch shardlog.Batch, c *call, r *apply.Resul
 	next := batch.NextDot()
 	c.decided = true
 	c.result = resultOf(&r.Reply, c.after)
+	c.result.committed = c.op.Writes()
 	c.since = q.mono
 	c.log = next.Replica
 	if !r.ReadUnapplied && !r.NeedsEntry && len(r.Writes) == 0 {

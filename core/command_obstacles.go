@@ -35,6 +35,8 @@ func (q *commandObstacles) obstacle(c *call) string {
 		subject := "This write"
 		if c.isQuorumRead() {
 			subject = "A read with a quorum"
+		} else if c.writesGuardedKey() {
+			subject = "The key is guarded, so this write"
 		}
 		return fmt.Sprintf("%s needs more than half of the %s of its key; unavailable: %s",
 			subject, formatCount(len(open.Voters), "replica"), q.unavailableVoters(open.ShardLog))

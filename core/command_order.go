@@ -75,8 +75,7 @@ func (q *commandQueue) postpone(c *call) {
 	}
 }
 
-// isDelayedByLoad reports whether c is waiting only for other commands. If it were rejected for lack of a quorum, its
-// client might fall back to a plain request.
+// isDelayedByLoad reports whether c is waiting only for other commands. Its rejection must then not blame a missing quorum.
 func (q *commandQueue) isDelayedByLoad(c *call) bool {
 	wasJustPostponed := c.postponedAt != 0 && q.mono-c.postponedAt < q.config.RetryInterval
 	return wasJustPostponed && q.obstacles.obstacle(c) == ""

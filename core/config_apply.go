@@ -6,6 +6,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/consensus"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -28,6 +29,9 @@ func (m *Machine) adoptConfiguration(next *view.Configuration) {
 	m.scratch = view.AppendConfiguration(m.scratch[:0], next)
 	isRestored := next == m.seeker.restored
 	if !isRestored {
+		if next.Enables(release.Guards) && (old == nil || !old.Enables(release.Guards)) {
+			m.addRecord(recordFormat, nil, formatRecord().Value)
+		}
 		m.markAdoptedAt(m.addRecord(recordConfiguration, nil, m.scratch))
 		if old == nil {
 			m.counters.reserveBlock() // reserve request numbers now, in case the disk hangs later

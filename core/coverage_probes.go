@@ -98,7 +98,7 @@ const (
 	ProbeWriteReplayed  Probe = "write.replayed"       // replays the first response to an idempotent write (§23)
 	ProbeKeyLocked      Probe = "joint.key_locked"     // blocks a decided write on an intent on its key (§24)
 	ProbeJointAgain     Probe = "joint.attempt_again"  // begins a second attempt at a transaction
-	ProbeJointAlone     Probe = "joint.without_quorum" // continues a transaction without quorums
+	ProbeJointAlone     Probe = "joint.without_quorum" // begins an attempt of a plain transaction
 	ProbeJointFenced    Probe = "joint.fenced"         // learns that the owners have aborted its attempt
 	ProbeJointRecovered Probe = "joint.recovered"      // tries to resolve an intent or a decision that has stayed open
 	ProbeIntentMet      Probe = "joint.intent_met"     // blocks a request on the decision of an intent that it depends on

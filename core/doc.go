@@ -92,7 +92,7 @@
 //	evaluator.go             passing a call to package apply
 //	plain_execution.go       reading and writing a key without a quorum
 //	version_writer.go        storing and sending new versions
-//	write_concern.go         responses that wait for replicas (w=majority, w=all)
+//	write_concern.go         responses that wait for replicas
 //	responder.go             responses, suspending a call, and overload
 //	forward.go               forwarding to an owner or a leader; proxied reads
 //	forward_receipt.go       receiving forwarded calls and their replies; "outcome unknown"
@@ -115,7 +115,6 @@
 //	command_queue.go            the wait of commands at the leader; driving the logs
 //	command_order.go            which of them go first, and which are rejected under overload
 //	command_obstacles.go        why a shard's commands cannot commit
-//	counter_reset.go            plain resets that run as commands while there is a quorum
 //	command.go                  running a command, and acting on its verdict
 //	quorum_read.go              the rounds of a linearizable read at one leader
 //	quorum_read_coordinator.go  reading the keys of several shards at one moment

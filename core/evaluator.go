@@ -60,6 +60,7 @@ func (ev *evaluator) beginCall(c *call) *evaluation {
 	r.Context = c.context
 	r.Step = c.step
 	r.ImportTime = c.importTime
+	r.ImportGuarded = c.guarded
 	if c.hold != nil {
 		r.Committed = c.hold.committed
 	}

@@ -103,6 +103,7 @@ func (fw *callForwarder) sendForward(c *call, target int, final bool) {
 		Shard:   c.shard,
 		Context: c.context,
 		Time:    c.importTime,
+		Guarded: c.guarded,
 		TTL:     c.ttl,
 		Sent:    fw.notices.sendTimeForForwardedWrite(c, target),
 		If:      c.forwardedCondition(),
@@ -110,7 +111,6 @@ func (fw *callForwarder) sendForward(c *call, target int, final bool) {
 	}
 	if c.step != nil {
 		c.forward.Value = c.step.Encode()
-		c.lateAt = fw.whenLate(c.forward)
 	}
 	fw.peers[target].await()
 	fw.sendToMember(target, after, c.forward)

@@ -37,6 +37,7 @@ func (rt *callRouter) receiveForward(from int, epoch uint64, f *wire.Forward) {
 		ttl:        f.TTL,
 		context:    f.Context,
 		importTime: f.Time,
+		guarded:    f.Guarded,
 		shard:      f.Shard,
 		epoch:      epoch,
 		forwarder:  life,
@@ -49,6 +50,9 @@ func (rt *callRouter) receiveForward(from int, epoch uint64, f *wire.Forward) {
 		waitState:  notWaiting(),
 	}
 	c.mode = modeOf(f.Op, f.If.Asked)
+	if f.If.IsAlways() {
+		c.condition = Condition{}
+	}
 	var err error
 	if f.Op == wire.OpStep || c.isQuorumRead() && len(f.Value) > 0 {
 		c.step, err = hidden.ReadStep(f.Value)
@@ -120,12 +124,12 @@ func (rt *callRouter) receiveReply(from int, epoch uint64, reply *wire.Reply) {
 		r := callResult{
 			status: reply.Status, value: reply.Value, context: reply.Context, merged: true, clock: reply.Clock,
 			dot: reply.Dot, reason: reply.Reason, have: reply.Have, expires: reply.Expires,
-			unreadable: reply.IsUnreadable(),
+			unreadable: reply.IsUnreadable(), committed: c.isWritingCommand() || c.op.Writes() && reply.IsCommitted(),
 		}
 		if r.status == wire.StatusAnswered {
 			r.count = reply.Count
 		}
-		if r.isWrite() && !c.needsQuorum() { // a conditional write may have been passed to the leader
+		if r.isWrite() && !r.committed { // a command may have been passed to the leader
 			c.writer = rt.incarnationOf(from) // its replica id may have retired by now
 		}
 		rt.contests.respondInTurn(c, r)

@@ -2,7 +2,6 @@ package core
 
 import (
 	"slices"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
@@ -19,21 +18,12 @@ import (
 
 // hold is a call's record of the intents on its keys.
 type hold struct {
-	waits bool          // the call is waiting for an intent or a decision to change
-	asks  bool          // a decision is being read for it
-	since time.Duration // when it first met an intent
+	waits bool // the call is waiting for an intent or a decision to change
+	asks  bool // a decision is being read for it
 
 	known     []uint64        // the attempts whose decisions it has read
 	committed []store.Version // the writes of those whose commit its context includes
 	needs     causal.Packed   // further dependencies: the resolution of intents whose decision is gone
-}
-
-// assumeKeyExists makes the call treat the value in an intent as written, since the decision cannot be read.
-func (h *hold) assumeKeyExists(v *store.Version) {
-	intent := hidden.IntentOf(v)
-	if h.known = append(h.known, intent.Nonce); !intent.Next.Deleted {
-		h.committed = append(h.committed, store.Version{Key: intent.Next.Key, Dot: v.Dot, Context: v.Context, Value: intent.Next.Value})
-	}
 }
 
 // decisionAt returns the decision with the given key and the version that stores it, or zero values if there is none.
@@ -94,14 +84,15 @@ func (rs *replicaState) holdsUp(c *call) (*store.Version, bool) {
 }
 
 // findUndecidedIntent returns an intent on key that c depends on and whose decision it has not read, or nil. A command
-// waits for a lock instead.
+// waits for a lock instead, and a plain write becomes a command if it meets one.
 func (rs *replicaState) findUndecidedIntent(c *call, key string) *store.Version {
 	for v := range rs.store.IntentsOn(key) {
 		if !hidden.Within(rs.configuration, &c.context, v.Dot) {
 			continue
 		}
 		intent := hidden.IntentOf(v)
-		if intent.Writes && !(c.needsQuorum() && intent.NeedsQuorum()) && (c.hold == nil || !slices.Contains(c.hold.known, intent.Nonce)) {
+		awaitsLock := intent.NeedsQuorum() && (c.needsQuorum() || c.op.Writes())
+		if intent.Writes && !awaitsLock && (c.hold == nil || !slices.Contains(c.hold.known, intent.Nonce)) {
 			return v
 		}
 	}

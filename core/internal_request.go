@@ -120,7 +120,6 @@ func (tr *taskRunner) hasReady() bool { return len(tr.ready) > 0 }
 func (tr *taskRunner) deliverResult(c *call, r callResult) {
 	if then := tr.callbacks[c.request]; then != nil {
 		delete(tr.callbacks, c.request)
-		r.lateAt = c.lateAt
 		tr.enqueue(func() { then(r) })
 	}
 }

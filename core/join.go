@@ -127,7 +127,7 @@ func (m *Machine) abandonWaitingRequests() {
 		case c.state == callAwaitingReplicas:
 			r := c.result
 			m.confirmer.markUnconfirmed(c, &r)
-			if have, _ := m.confirmer.countReplicas(c, &r); have <= 1 && c.writer == m.identity.Life {
+			if !r.unconfirmed && m.confirmer.countReplicas(c, &r).have <= 1 && c.writer == m.identity.Life {
 				r.reason = reasonMayBeLost // no other node has the write, and this incarnation no longer replicates
 			}
 			m.responder.respond(c, r)

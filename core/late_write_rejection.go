@@ -1,7 +1,6 @@
 package core
 
 import (
-	"math"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -19,17 +18,6 @@ const maxStampedForwards = 3
 // start at a random value in each process, so a request that was forwarded before a restart looks old.
 func (e *nodeEnv) currentClockStamp() wire.Stamp {
 	return wire.StampAt(e.boot + uint64(e.mono.Milliseconds()))
-}
-
-// whenLate returns the time after which a write that is now forwarded in f can no longer run as a plain write.
-func (e *nodeEnv) whenLate(f *wire.Forward) time.Duration {
-	switch {
-	case f.If.Asked:
-		return 0
-	case f.Sent == 0:
-		return math.MaxInt64
-	}
-	return e.mono + e.config.RetryInterval
 }
 
 // wasInFlightTooLong reports whether a message was in flight for too long. sent is its send time by this node's clock.

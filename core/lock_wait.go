@@ -11,8 +11,7 @@ import (
 
 // awaitLock leaves the command c waiting for a key. blocker is the intent that locks it, or nil.
 //
-// If that lock cannot be released now, c is rejected, so that its client can fall back to a plain request. A transaction
-// that takes locks waits regardless.
+// If that lock cannot be released now, c is rejected at once. A transaction that takes locks waits regardless.
 func (q *commandQueue) awaitLock(c *call, blocker *store.Version) {
 	isStranded := blocker != nil && !q.CanDecide(blocker)
 	if isStranded && !c.takesLocks() {

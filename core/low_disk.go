@@ -57,7 +57,7 @@ func (pl *placement) resultForLowDisk(member int) callResult {
 }
 
 // resultForLowQuorum rejects a command because each quorum includes a low disk, such as that of member. If some owner
-// has space, it reports a missing quorum, so that a write which needs none continues as a plain write.
+// has space, it reports a missing quorum, since a plain write would succeed.
 func (pl *placement) resultForLowQuorum(member int) callResult {
 	r := pl.resultForLowDisk(member)
 	if slices.ContainsFunc(pl.servedShard.Serving, func(i int) bool { return pl.isVoterAvailable(i) && !pl.hasLowDisk(i) }) {

@@ -23,7 +23,6 @@ type plainExecutor struct {
 	writer    *versionWriter
 	catchUp   *catchUpTracker
 	responder *responder
-	obstacles *commandObstacles
 }
 
 // read responds to a GET.
@@ -68,11 +67,7 @@ func (px *plainExecutor) write(c *call) (done bool) {
 	e := px.evaluator.beginCall(c)
 	r := px.evaluator.run(c, e)
 	if r.Verdict == apply.NeedsQuorum {
-		if px.canPromoteReset(c) {
-			return false
-		}
-		e.request.StaysPlain = true
-		r = px.evaluator.run(c, e)
+		return false
 	}
 	if r.Verdict == apply.Cold {
 		px.needValues(r.Used)

@@ -54,7 +54,7 @@ func (pl *placement) stalledVoterInQuorum(l *view.ShardLog) (address string) {
 		if member < 0 || !pl.isVoterAvailable(member) {
 			return false
 		}
-		if report := pl.monitor.Report(member); report != nil && report.Stalled {
+		if pl.isStalled(member) {
 			address = pl.addressOf(member)
 			return false
 		}
@@ -64,4 +64,10 @@ func (pl *placement) stalledVoterInQuorum(l *view.ShardLog) (address string) {
 		return ""
 	}
 	return address
+}
+
+// isStalled reports whether a member is missing writes for which it has no room.
+func (pl *placement) isStalled(member int) bool {
+	report := pl.monitor.Report(member)
+	return report != nil && report.Stalled
 }

@@ -25,9 +25,15 @@ const (
 	recordImport          = 'i' // + number: a key to import from a backup; without a number: the count of imports
 )
 
-// RecordFormat is the format number of the disk records. New accepts no other. Package httpnode migrates the records of
-// earlier releases before it starts a machine.
-const RecordFormat = 8
+// The format numbers of the disk records. New accepts no others. Package httpnode migrates the records of earlier releases
+// before it starts a machine.
+const (
+	// RecordFormat adds guarded versions and imports to OldestRecordFormat.
+	RecordFormat = 9
+	// OldestRecordFormat is that of release.OldestPeer. Records keep it until their cluster enables release.Guards, so that
+	// their node can be rolled back until then.
+	OldestRecordFormat = 8
+)
 
 // formatRecord returns the record that holds the format number.
 func formatRecord() Record {

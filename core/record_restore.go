@@ -79,7 +79,7 @@ func (m *Machine) restoreRecord(record *Record, have *causal.Coverage, log *[]co
 	r := codec.NewReader(record.Value)
 	switch record.Key[0] {
 	case recordFormat:
-		if format := r.Uint(); format != RecordFormat {
+		if format := r.Uint(); format < OldestRecordFormat || format > RecordFormat {
 			return formatError(format)
 		}
 	case recordIncarnation:

@@ -4,6 +4,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -105,9 +106,8 @@ func (rt *callRouter) executeCall(c *call) {
 		rt.commands.submitCommand(c)
 	case c.op == wire.OpGet:
 		rt.executor.read(c)
-	case !rt.executor.write(c):
+	case !rt.executor.write(c): // its key is guarded
 		c.mode = apply.Command
-		c.reset = resetPromoted
 		rt.routeCall(c)
 	}
 }
@@ -142,6 +142,7 @@ func (rt *callRouter) importKey(id RequestID, s BackupEntry, isSample bool) *cal
 		key:        s.Key,
 		value:      s.Value,
 		importTime: s.Time,
+		guarded:    s.Guarded && rt.configuration.Enables(release.Guards),
 		ttl:        s.TTL,
 		request:    id,
 		slot:       shard.SlotOf(s.Key),

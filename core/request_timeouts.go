@@ -23,7 +23,7 @@ func (rt *callRouter) handleDueCalls() {
 func (rt *callRouter) timeOutCall(c *call) {
 	switch {
 	case c.state == callAwaitingReplicas:
-		rt.confirmer.respondAfterDeadline(c)
+		rt.confirmer.stopWaiting(c)
 	case c.state == callWatching:
 		rt.lister.pollWatch(c)
 	case c.state == callAwaitingVotes:
@@ -47,6 +47,8 @@ func (rt *callRouter) timeOutCall(c *call) {
 func (rt *callRouter) retryCall(c *call) {
 	rt.waiting.reschedule(c, rt.mono+rt.config.RetryInterval)
 	switch {
+	case c.state == callAwaitingReplicas && rt.confirmer.countReplicas(c, &c.result).isHopeless:
+		rt.confirmer.stopWaiting(c)
 	case c.state == callAwaitingReplicas:
 		rt.waiting.reschedule(c, rt.mono+rt.config.HeartbeatInterval/4)
 		rt.confirmer.pollReplicas(c)

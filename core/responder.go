@@ -13,7 +13,7 @@ type responder struct {
 	*nodeEnv
 	*replicaState
 	*placement
-	reroute  func(*call) // see demoteCounterReset and awaitsValues
+	reroute  func(*call) // see awaitsValues
 	imports  *backupImporter
 	tasks    *taskRunner
 	dedup    *forwardDeduplicator
@@ -21,9 +21,8 @@ type responder struct {
 	waiting  *waitingCalls
 	notices  *noticeExchange
 
-	current        call           // the call being handled, unless it has been suspended
-	reply          causal.Context // reused for each response
-	returnedResets []returnedReset
+	current call           // the call being handled, unless it has been suspended
+	reply   causal.Context // reused for each response
 }
 
 // newCall returns the memory for a call that begins in this Step. It is valid until the next call begins.
@@ -95,9 +94,6 @@ func (rp *responder) cancelRequest(id RequestID) {
 
 // respond finishes c without further waiting, and delivers r to the client, member or internal task that made it.
 func (rp *responder) respond(c *call, r callResult) {
-	if c.reset == resetPromoted && rp.demoteCounterReset(c, r.status) {
-		return
-	}
 	rp.removeWaitingCall(c)
 	if c.needsQuorum() && c.shard != 0 {
 		rp.problems.noteCommand(c.shard, r.status)
@@ -131,6 +127,8 @@ func (rp *responder) respond(c *call, r callResult) {
 	if r.status.RevealsState() {
 		response.Token = rp.responseToken(c, &r)
 		response.NoQuorum = !c.op.Writes() && !c.needsQuorum() && rp.lacksQuorum(c.shard)
+		response.Unconfirmed = r.unconfirmed
+		response.Committed = r.committed
 	}
 }
 
@@ -177,6 +175,8 @@ func (rp *responder) replyToForwardedCall(c *call, r callResult) {
 	}
 	if r.unreadable {
 		reply.MarkUnreadable()
+	} else if r.committed && r.status.RevealsState() {
+		reply.MarkCommitted()
 	}
 	switch {
 	case !r.status.RevealsState():

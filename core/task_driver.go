@@ -98,8 +98,8 @@ func (d *taskDriver) send(t *drivenTask, q *coordinator.Request) {
 		}
 		d.resume(t, id, coordinator.Result{
 			Status: r.status, Reason: r.reason, Value: r.value, Context: r.context, Merged: r.merged,
-			Dot: r.dot, Clock: r.clock, Expires: r.expires, Have: r.have, LateAt: r.lateAt,
-			Unreadable: r.unreadable,
+			Dot: r.dot, Clock: r.clock, Expires: r.expires, Have: r.have,
+			Unreadable: r.unreadable, Committed: r.committed,
 		})
 	})
 	if q.IsWhole {

@@ -20,17 +20,11 @@ func (rt *callRouter) isHeld(c *call) bool {
 		rt.responder.respond(c, callResult{status: wire.StatusUncovered})
 		return true
 	case c.hold == nil:
-		c.hold = &hold{since: rt.mono}
+		c.hold = new(hold)
 	}
-	h, context, wait := c.hold, c.context.Clone(), rt.config.RetryInterval
-	if c.overwritesBlindly() {
-		if wait = h.since + rt.config.HeartbeatInterval/2 - rt.mono; wait <= 0 {
-			h.assumeKeyExists(intent)
-			return rt.isHeld(c)
-		}
-	}
+	h, context := c.hold, c.context.Clone()
 	rt.probe(ProbeIntentMet)
-	rt.postponeCall(c, wait)
+	rt.postponeCall(c, rt.config.RetryInterval)
 	if h.waits = true; intent != nil && !h.asks {
 		h.asks = true
 		rt.tasks.enqueue(func() { rt.lookUp(intent, context, h) })

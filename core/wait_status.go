@@ -51,8 +51,8 @@ func (rt *callRouter) describeWait(c *call) string {
 	asked := rt.describeForwardTargets(c)
 	switch {
 	case c.state == callAwaitingReplicas:
-		have, want := rt.confirmer.countReplicas(c, &c.result)
-		return fmt.Sprintf("the write is applied, and %d of the %s required have confirmed it", have, formatCount(want, "replica"))
+		n := rt.confirmer.countReplicas(c, &c.result)
+		return fmt.Sprintf("the write is applied, and %d of the %s required have confirmed it", n.have, formatCount(n.want, "replica"))
 	case c.load.IsLoading():
 		return "a value is being loaded from disk"
 	case c.contest != nil:

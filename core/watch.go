@@ -5,6 +5,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -146,6 +147,7 @@ func (a *watchResponseBuilder) addVersion(v *store.Version) bool {
 		return true
 	}
 	e := wire.Entry{Key: []byte(v.Key), Deleted: gone, Clock: v.Clock(), Dot: v.Dot, Expires: v.Expires()}
+	e.Guarded = a.q.Records && !gone && a.configuration.Enables(release.Guards) && v.IsGuarded()
 	if !gone && a.q.Values {
 		if !a.hasRoomFor(len(v.Key) + v.ValueSize()) {
 			return false

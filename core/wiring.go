@@ -157,7 +157,6 @@ func (m *Machine) connectCalls() {
 		writer:       &m.writer,
 		catchUp:      &m.catchUp,
 		responder:    &m.responder,
-		obstacles:    &m.obstacles,
 	}
 	m.contests = contests{
 		nodeEnv:   env,

@@ -11,19 +11,21 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// By default a write is acknowledged once it is durable at the owner that made it. A client may require more
-// replicas. The node that the client contacted then holds the response until enough replicas report the write. After
-// a timeout it responds with the number of replicas that are known to have it (§7).
+// A plain write is made at one owner. The node that the client contacted then holds the response until enough replicas
+// report the write for its write concern. If too few do, the response says so (§7).
 
 // WriteConcern is a write concern: the number of replicas at which a write must be durable before it is acknowledged.
 type WriteConcern uint8
 
-// The write concerns. The zero value is the default.
+// The write concerns.
 const (
 	CopiesOne      WriteConcern = iota
 	CopiesMajority              // more than half of the replicas: the write survives the loss of all others
 	CopiesAll                   // every replica, including those that are down
 	CopiesLocal                 // more than half of the replicas in the region of the node that receives the request
+	// CopiesDefault is that of a request without options: more than half of the owners. A write that cannot reach them
+	// succeeds nevertheless, with Response.Unconfirmed.
+	CopiesDefault
 
 	copiesReachable // every owner that is up and has disk space; for the flow control of imports
 )
@@ -59,10 +61,14 @@ func (cf *writeConcernTracker) holdResponseIfUnconfirmed(c *call, r *callResult)
 	if c.copies == CopiesMajority && r.isWrite() && cf.isCommitQuorumAMajority(c, r.dot) {
 		return false
 	}
-	if have, want := cf.countReplicas(c, r); have >= want {
+	if c.copies == CopiesDefault && (r.committed || cf.configuration.Log(r.dot.Replica) != nil) {
 		return false
 	}
-	if !cf.responder.hasRoomToWait(c, callAwaitingReplicas) {
+	count := cf.countReplicas(c, r)
+	if count.isEnough() {
+		return false
+	}
+	if count.isHopeless || !cf.responder.hasRoomToWait(c, callAwaitingReplicas) {
 		cf.markUnconfirmed(c, r)
 		return false
 	}
@@ -92,8 +98,11 @@ func (cf *writeConcernTracker) isCommitQuorumAMajority(c *call, dot causal.Dot) 
 // in this node's region, unless it has none.
 func (cf *writeConcernTracker) countedReplicas(c *call) []int {
 	replicas, members := cf.replicaMembersFor(c), cf.configuration.Members
+	owners := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving
+	if c.copies == CopiesDefault { // as for a command, so that no write waits while a learner copies
+		return owners
+	}
 	if c.copies == copiesReachable {
-		owners := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving
 		return slices.DeleteFunc(slices.Clone(owners), func(i int) bool { return !cf.detector.Up(i) || cf.isDiskFull(i) || cf.hasLowDisk(i) })
 	}
 	if c.copies == CopiesLocal {
@@ -105,10 +114,18 @@ func (cf *writeConcernTracker) countedReplicas(c *call) []int {
 	return replicas
 }
 
-// countReplicas returns the number of replicas known to hold the write durably, and the number that c requires. If the
-// write's replica id has retired, all replicas have the write. The exception is a writer that was removed or lost its
-// data before the response, whose write may be lost.
-func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want int) {
+// replicaCount compares the replicas that have a write with its write concern.
+type replicaCount struct {
+	have       int  // the replicas that are known to hold it durably
+	want       int  // the number that it requires
+	isHopeless bool // it has CopiesDefault, and too few of the others are available
+}
+
+func (n replicaCount) isEnough() bool { return n.have >= n.want }
+
+// countReplicas counts the replicas that have the write of c. If the write's replica id has retired, all have it. The
+// exception is a writer that was removed or lost its data before the response, whose write may be lost.
+func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) replicaCount {
 	replicas := cf.countedReplicas(c)
 	writer := cf.configuration.Assignment(r.dot.Replica)
 	if writer != nil {
@@ -119,24 +136,26 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) (have, want
 	retired := writer == nil && r.dot.Replica < cf.configuration.NextReplica
 	everywhere := retired && (found || c.writer != 0 && !cf.configuration.HasEnded(c.writer))
 	owners := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving
-	ownersHave := 0
+	var have, ownersHave, expected int
 	for _, i := range replicas {
 		if everywhere || writer != nil && (cf.incarnationOf(i) == writer.Life || cf.isWriteDurableAt(i, c, r.dot)) {
 			have++
 			if slices.Contains(owners, i) {
 				ownersHave++
 			}
+		} else if cf.isVoterAvailable(i) && !cf.isStalled(i) {
+			expected++
 		}
 	}
-	want = max(1, len(replicas)) // there may be no replicas left
-	if c.copies == CopiesMajority || c.copies == CopiesLocal {
+	want := max(1, len(replicas)) // there may be no replicas left
+	if c.copies == CopiesMajority || c.copies == CopiesLocal || c.copies == CopiesDefault {
 		want = len(replicas)/2 + 1
 		// The barrier of a command queries only owners, so learners cannot stand in for them.
 		if len(owners) > 0 && c.copies == CopiesMajority {
 			want = max(want, have-ownersHave+len(owners)/2+1)
 		}
 	}
-	return have, want
+	return replicaCount{have: have, want: want, isHopeless: c.copies == CopiesDefault && have+expected < want}
 }
 
 // isWriteDurableAt reports whether a member is known to hold the write durably. This node may have applied another
@@ -176,6 +195,9 @@ func (cf *writeConcernTracker) pollReplicas(c *call) {
 			continue
 		}
 		again := cf.mono - p.reportRequestedAt
+		if p.reportPending && again >= cf.config.HeartbeatInterval/4 {
+			p.await() // otherwise a distant member would count as up
+		}
 		overtakes := c.isImport() && c.since > p.reportRequestedAt && again >= cf.importPollInterval()
 		if overtakes || again >= lostAfter || !p.reportPending && (c.since > p.reportRequestedAt || again >= cf.config.HeartbeatInterval/4) {
 			cf.collector.requestDurabilityReport(i)
@@ -207,7 +229,7 @@ func (cf *writeConcernTracker) respondToConfirmedWrites() {
 		if c.state != callAwaitingReplicas || !c.isWaiting() {
 			continue // already finished or canceled
 		}
-		if have, want := cf.countReplicas(c, &c.result); have >= want {
+		if cf.countReplicas(c, &c.result).isEnough() {
 			cf.responder.respond(c, c.result)
 			continue
 		}
@@ -231,33 +253,36 @@ func (cf *writeConcernTracker) checkWaitingWrites() error {
 		if c.state != callAwaitingReplicas || !c.isWaiting() || cf.recheck {
 			continue
 		}
-		if have, want := cf.countReplicas(c, &c.result); have >= want {
-			return fmt.Errorf("write of %q is still waiting for replicas: %d have it, %d required", c.key, have, want)
+		if n := cf.countReplicas(c, &c.result); n.isEnough() {
+			return fmt.Errorf("write of %q is still waiting for replicas: %d have it, %d required", c.key, n.have, n.want)
 		}
 	}
 	return nil
 }
 
-// markUnconfirmed turns r into the result of a write that took effect but reached too few replicas: StatusUnconfirmed,
-// with the number of replicas known to have the write.
+// markUnconfirmed turns r into the result of a write that took effect but reached too few replicas. Unless the
+// write has CopiesDefault, that is StatusUnconfirmed, with the number of replicas known to have the write.
 func (cf *writeConcernTracker) markUnconfirmed(c *call, r *callResult) {
-	have, want := cf.countReplicas(c, r)
 	cf.probe(ProbeUnconfirmed)
+	if c.copies == CopiesDefault {
+		r.unconfirmed = true
+		return
+	}
+	n := cf.countReplicas(c, r)
 	r.status = wire.StatusUnconfirmed
 	r.reason = fmt.Sprintf("The write took effect, but only %d of its %s confirmed it; %d were requested. It may still reach the others",
-		have, formatReplicaCountWithVerb(len(cf.countedReplicas(c))), want)
-	if have == 0 && cf.configuration.HasEnded(c.writer) {
+		n.have, formatReplicaCountWithVerb(len(cf.countedReplicas(c))), n.want)
+	if n.have == 0 && cf.configuration.HasEnded(c.writer) {
 		r.reason = reasonMayBeLost
 	}
 }
 
 const reasonMayBeLost = "The write took effect, but the replica that accepted it is gone, so it may be lost"
 
-// respondAfterDeadline responds to a write whose deadline has passed. The last replica may have confirmed it in this
-// same Step.
-func (cf *writeConcernTracker) respondAfterDeadline(c *call) {
+// stopWaiting responds to a write that cannot wait any longer. The last replica may have confirmed it in this same Step.
+func (cf *writeConcernTracker) stopWaiting(c *call) {
 	r := c.result
-	if have, want := cf.countReplicas(c, &r); have < want {
+	if !cf.countReplicas(c, &r).isEnough() {
 		cf.markUnconfirmed(c, &r)
 	}
 	cf.responder.respond(c, r)

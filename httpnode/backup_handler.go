@@ -11,6 +11,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -100,8 +101,10 @@ func (b *backupHandler) backupHeader(position core.Position) backup.Header {
 	s := b.node.engine.snapshotStats()
 	header := backup.Header{
 		Address: b.node.Address(), Epoch: s.epoch, Position: uint64(position), Time: time.Now().UTC().Truncate(time.Millisecond),
-		Expected: s.Keys + s.Tombstones + s.ToRestore - s.Restored, Expiring: true,
+		Expected: s.Keys + s.Tombstones + s.ToRestore - s.Restored,
 	}
+	c := b.node.engine.currentConfiguration()
+	header.WithGuards = c == nil || c.Enables(release.Guards) // a node without a cluster may have guarded imports
 	if s.cluster != 0 {
 		header.Cluster = fmt.Sprintf("%016x", uint64(s.cluster))
 	}

@@ -68,8 +68,7 @@ func suggestsIsolation(status wire.Status) bool {
 }
 
 // writeUnmetRequirementError writes a 503 response for a request whose requirement the cluster cannot meet: a quorum, or
-// a newer software release. The JSON field "needs" names that requirement, so that the client can fall back to a write
-// without it.
+// a newer software release. The JSON field "needs" names that requirement.
 func writeUnmetRequirementError(w http.ResponseWriter, r *http.Request, needs string, response *core.Response) {
 	w.Header()["Retry-After"] = retryAfter
 	body := append(appendError(nil, r.Method, codeUnavailable, response.Reason), `,"needs":`...)

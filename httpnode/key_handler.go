@@ -207,7 +207,7 @@ func (k *keyHandler) writeKeyResponse(
 	buf := getBuffer()
 	defer putBuffer(buf)
 	setCausalTokenHeader(w, response)
-	setNoQuorumHeader(w, response.NoQuorum)
+	setNoQuorumHeader(w, response.NoQuorum || response.Unconfirmed)
 	setRevisionHeader(w, c.revision)
 	status := http.StatusOK
 	out := (*buf)[:0]
@@ -253,8 +253,12 @@ func (k *keyHandler) writeKeyResponse(
 		k.writeRejection(w, r, request.Op, c)
 		return
 	}
-	if request.Quorum {
+	hasWritten := status != http.StatusNotFound && status != http.StatusPreconditionFailed
+	if request.Quorum || response.Committed && hasWritten {
 		out = append(out, committedField...)
+	}
+	if response.Unconfirmed {
+		out = append(out, `,"confirmed":false`...)
 	}
 	out = append(out, '}')
 	k.writeJSONWithValue(w, r, status, out, response, false)

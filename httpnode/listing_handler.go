@@ -267,6 +267,9 @@ func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQu
 		writeError(w, r, http.StatusRequestEntityTooLarge, "The values are too large in total; request fewer keys at a time")
 	case q.Keys != nil && b.torn:
 		writeUnavailable(w, r, "A consistent snapshot of these keys is not available: a node is behind the others; try again later")
+	case b.torn && !q.Partial:
+		writeUnavailable(w, r, "A consistent page is not available: a node is behind the others, or the keys change too fast. "+
+			"Try again later or with a lower limit, or send partial=true to accept a torn page")
 	default:
 		session.setResponseCookie(w, r, b.token)
 		h.writePage(w, b)

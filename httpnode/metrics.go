@@ -141,6 +141,7 @@ func (m metricsCollector) collectRequestMetrics(out metricSink) {
 		sendHistogram(out, "request_duration_seconds", &f.duration[class], "Latency of valid client requests, excluding network transfer.", "operation", operationLabel(class))
 	}
 	sendCounter(out, "indeterminate_total", indeterminate, "Writes whose outcome is unknown to the client.")
+	sendCounter(out, "unconfirmed_total", f.unconfirmed.Load(), "Writes without options that succeeded before a majority had them, and can be lost.")
 	sendCounter(out, "tokens_refused_total", refused, "Requests rejected because their token is not from this cluster.")
 	sendGauge(out, "requests_in_flight", m.node.inFlight.Load(), "Client requests in progress.")
 }

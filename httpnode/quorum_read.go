@@ -10,10 +10,11 @@ import (
 	"github.com/sequitur-kv/sequitur/httpnode/internal/budget"
 )
 
-// committedField confirms that a read was linearizable. A proxy may drop quorum=true, so a client must look for it.
+// committedField confirms that a read was linearizable, or that a write was a command. A proxy may drop quorum=true, so a
+// client must look for it.
 const committedField = `,"committed":true`
 
-// quorumHeader marks the response to a plain read at a node that has no quorum.
+// quorumHeader marks the response to a plain read at a node that has no quorum, and to an unconfirmed write.
 const quorumHeader = "Sequitur-Quorum"
 
 var noQuorumValue = []string{"none"}

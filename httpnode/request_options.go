@@ -220,6 +220,18 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 		opts.quorum, opts.hasCopies = true, opts.copies != core.CopiesOne
 	}
 	request.Copies, request.Quorum = opts.copies, opts.quorum && !opts.op.Writes()
+	isReset := opts.op == wire.OpPut || opts.op == wire.OpDelete
+	if !isReset || opts.quorum || opts.cond.Asked || opts.readsKey() {
+		return
+	}
+	// The clients of release 0.7.0 add a key to the writes that they want to be plain.
+	staysNearby := opts.hasCopies && (opts.copies == core.CopiesOne || opts.copies == core.CopiesLocal)
+	if staysNearby && strings.HasPrefix(opts.id, wire.GeneratedIDPrefix) {
+		opts.id = ""
+	}
+	if !opts.hasCopies && opts.id == "" {
+		request.Copies = core.CopiesDefault
+	}
 }
 
 // readTokens returns the tokens in the body, query, headers and cookies of r. It must be called after the body and the
@@ -243,27 +255,17 @@ func (opts *requestOptions) readsKey() bool {
 	return opts.keepTTL || opts.revision != 0 || opts.previous
 }
 
-// applyToWrite copies the idempotency key, the quorum option and the write concern w=1 (one replica suffices) from the
-// options to write. Normally w=1 sets write.Alone. A write that needs a quorum, such as a conditional PUT, uses one
-// despite w=1. If such a write also has an idempotency key or the quorum option, w=1 is an error.
-//
-// A plain write with w=local and a generated idempotency key sets write.Alone too, so that it stays in its region.
+// applyToWrite copies the options to write, which is a command unless it needs no quorum and its client has asked for a
+// plain write: with w=1, or with another write concern and quorum=false.
 func (opts *requestOptions) applyToWrite(write *wire.Write) {
 	write.ID = opts.id
-	write.RequireQuorum = opts.quorum
 	write.Deadline = opts.deadline
-	if opts.copies == core.CopiesLocal && strings.HasPrefix(opts.id, wire.GeneratedIDPrefix) {
-		write.Alone = !write.NeedsQuorum()
-	}
-	if !opts.hasCopies || opts.copies != core.CopiesOne || opts.problem != "" {
-		return
-	}
-	switch write.Alone = !write.NeedsQuorum(); {
-	case opts.quorum:
+	asksForOne := opts.hasCopies && opts.copies == core.CopiesOne
+	if opts.quorum && asksForOne {
 		opts.recordError("quorum=true cannot be combined with w=1, which writes without a quorum; omit one of them")
-	case !write.Alone && opts.id != "":
-		opts.recordError("w=1 can be combined with an Idempotency-Key only in an unconditional PUT or DELETE; this write needs a quorum, so omit w")
 	}
+	asksForPlain := asksForOne || opts.hasCopies && opts.hasQuorum
+	write.Alone = asksForPlain && !opts.quorum && !write.NeedsQuorum()
 }
 
 // validateOrSendError reports whether the options are valid and the request's deadline has not passed. If not, it

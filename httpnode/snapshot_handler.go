@@ -11,6 +11,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/fetch"
@@ -69,10 +70,11 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 	stats := e.snapshotStats()
 	header := backup.Header{
 		Scope: backup.ScopeCluster, Cluster: fmt.Sprintf("%016x", uint64(c.Cluster)), Address: h.node.Address(), Epoch: c.Epoch,
-		Time: stats.clusterTime().Truncate(time.Millisecond), Expiring: true,
+		Time: stats.clusterTime().Truncate(time.Millisecond),
 		// A record does not name its key, so it needs the permission to read all of them.
 		WithRecords: prefix == "" && prefers(r, backup.PreferRecords),
 	}
+	header.WithGuards = header.WithRecords && c.Enables(release.Guards)
 	keys := stats.Keys * uint64(len(c.Shards))
 	if prefix == "" { // a client that may read only a prefix must not learn the number of other keys
 		header.Expected = keys
@@ -127,7 +129,7 @@ func writeSnapshot(ctx context.Context, w http.ResponseWriter, header backup.Hea
 
 // backupEntryOfChange converts a changed key.
 func backupEntryOfChange(e *wire.Entry) core.BackupEntry {
-	entry := core.BackupEntry{Key: string(e.Key), Value: e.Value, Deleted: e.Deleted, Time: e.Clock}
+	entry := core.BackupEntry{Key: string(e.Key), Value: e.Value, Deleted: e.Deleted, Time: e.Clock, Guarded: e.Guarded}
 	if e.Expires != 0 {
 		entry.SetExpiry(e.Expires)
 	}

@@ -60,6 +60,8 @@ func (h *durationHistogram) observe(d time.Duration) {
 type requestStats struct {
 	ended    [classCount][outcomeCount]atomic.Uint64
 	duration [classCount]durationHistogram // latencies of the requests that reached the state machine
+
+	unconfirmed atomic.Uint64 // writes that have succeeded without a majority
 }
 
 // operationClassOf returns the class of requests under which the metrics count the operation op.
@@ -92,6 +94,9 @@ func (stats *requestStats) recordCompleted(op wire.Op, c *machineCall, took time
 	}
 	if c.response.Status == wire.StatusInvalid {
 		result = outcomeInvalid
+	}
+	if c.response.Unconfirmed {
+		stats.unconfirmed.Add(1)
 	}
 	class := operationClassOf(op)
 	stats.ended[class][result].Add(1)

@@ -21,7 +21,7 @@ func datedSource(cluster string, year int, finish func(io.Writer) error) backupS
 	return func(_ context.Context, out io.Writer) (*backupFileReport, error) {
 		sink := &backupSink{out: out}
 		taken := time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)
-		if err := sink.begin(backup.Header{Scope: backup.ScopeCluster, Cluster: cluster, Time: taken, Expiring: true}); err != nil {
+		if err := sink.begin(backup.Header{Scope: backup.ScopeCluster, Cluster: cluster, Time: taken}); err != nil {
 			return nil, err
 		}
 		return &sink.report, errors.Join(sink.writer.Close(), finish(out))

@@ -56,7 +56,7 @@ func TestExportOfBackups(t *testing.T) {
 	}
 	whole := encodeBackup(t, backup.Header{Scope: backup.ScopeCluster}, entries...)
 	snapshot := writeInput(t, whole)
-	node := writeInput(t, encodeBackup(t, backup.Header{Expiring: true}, entries...))
+	node := writeInput(t, encodeBackup(t, backup.Header{}, entries...))
 	later := writeInput(t, encodeBackup(t, backup.Header{}, core.BackupEntry{Key: "a", Deleted: true, Time: 6}))
 	const b = `{"key":"b\u000a","value":3}`
 	for _, test := range []struct {

@@ -111,7 +111,7 @@ func (s *entrySorter) appendRun(runs []sortedRun) (err error) {
 		_ = os.Remove(s.file.Name()) // leaves nothing behind after a kill; where this fails, close removes the file
 	}
 	buffered := bufio.NewWriter(s.file)
-	w, err := backup.NewWriter(buffered, backup.Header{Expiring: true})
+	w, err := backup.NewWriter(buffered, backup.Header{WithGuards: true})
 	if err != nil {
 		return err
 	}

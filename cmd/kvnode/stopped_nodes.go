@@ -100,7 +100,7 @@ func (n *stoppedNodes) header() backup.Header {
 	report := &n.plan.Report
 	return backup.Header{
 		Scope: backup.ScopeCluster, Cluster: report.Cluster, Time: report.Time, Expected: report.Keys, Clock: uint64(n.plan.Clock),
-		Expiring: true, WithRecords: true,
+		WithRecords: true, WithGuards: true,
 	}
 }
 

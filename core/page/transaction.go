@@ -167,7 +167,7 @@ func joinOptionalVersions(here, v *store.Version) *store.Version {
 
 // addVersion adds the key and value that a committed transaction writes to the page.
 func (p *Page) addVersion(v *store.Version) {
-	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot}
+	e := wire.Entry{Key: []byte(v.Key), Deleted: v.Deleted, Clock: v.Clock(), Dot: v.Dot, Guarded: v.IsGuarded()}
 	if v.ExpiredBy(max(p.sourceOf(v.Key).expiryTime, p.seen.ReachedTime())) { // the commit may be later than the shard's response
 		e.Deleted = true
 		p.seen.Clock = max(p.seen.Clock, v.Expires())

@@ -11,8 +11,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/merge"
 )
 
-// Metadata is the extra information that a version carries if it was written by a transaction or with an idempotency
-// key, or is a counter or set. Most versions have none.
+// Metadata is the extra information that a version carries if it was written by a transaction, is guarded, or is a
+// counter, a set or an idempotency record. Most versions have none.
 type Metadata struct {
 	// Joint is the id of the transaction that wrote the version. It breaks the tie between two transactions with the
 	// same timestamp, so that the same one wins on all keys. In an import from a backup, it is a hash of the value, so
@@ -28,6 +28,8 @@ type Metadata struct {
 	Expires hlc.Time
 	// Account is the client of an idempotency record or an unfinished decision. These have neither State nor Expires.
 	Account Account
+	// Guarded marks a value that only commands may replace. A version with a State needs no mark; see IsGuarded.
+	Guarded bool
 }
 
 // accountBytes is the size of an encoded Metadata.Account. It takes the place of State too.
@@ -36,12 +38,15 @@ const accountBytes = 4
 // expiresBytes is the size of an encoded Metadata.Expires. It takes the place of State, which is always longer.
 const expiresBytes = 8
 
+// guardedMark is the encoding of Metadata.Guarded. It ends the metadata, which is then still too short for a State.
+const guardedMark = 1
+
 // expiresAndState precedes Metadata.Expires if a State follows. It is an overlong varint, with which no State begins.
 const expiresAndState = "\x80\x00"
 
 // Encode returns the encoding of n for Version.Notes.
 func (n Metadata) Encode() []byte {
-	if n.Joint == 0 && len(n.Receipts) == 0 && len(n.State) == 0 && n.Expires == 0 && n.Account == 0 {
+	if n.Joint == 0 && len(n.Receipts) == 0 && len(n.State) == 0 && n.Expires == 0 && n.Account == 0 && !n.Guarded {
 		return nil
 	}
 	buf := make([]byte, 0, 16+len(n.Receipts)+len(n.State))
@@ -54,6 +59,9 @@ func (n Metadata) Encode() []byte {
 			buf = append(buf, expiresAndState...)
 		}
 		buf = codec.AppendFixed64(buf, uint64(n.Expires))
+	}
+	if n.Guarded && len(n.State) == 0 {
+		return append(buf, guardedMark)
 	}
 	return append(buf, n.State...)
 }
@@ -70,8 +78,11 @@ func (v *Version) Metadata() (n Metadata) {
 	case r.Err() != nil:
 	case r.Remaining() == accountBytes:
 		n.Account = Account(binary.LittleEndian.Uint32(r.Raw(accountBytes)))
-	case r.Remaining() == expiresBytes:
+	case r.Remaining() == 1:
+		n.Guarded = true
+	case r.Remaining() == expiresBytes, r.Remaining() == expiresBytes+1:
 		n.Expires = hlc.Time(r.Fixed64())
+		n.Guarded = r.Remaining() > 0
 	case r.Remaining() > 0:
 		n.State = r.Raw(r.Remaining())
 		if rest, both := bytes.CutPrefix(n.State, []byte(expiresAndState)); both && len(rest) > expiresBytes {
@@ -85,6 +96,28 @@ func (v *Version) Metadata() (n Metadata) {
 
 // IsCounterOrSet reports whether v is a counter or a set that has a state, and so merges with concurrent updates.
 func (v *Version) IsCounterOrSet() bool { return len(v.Notes) > 0 && v.Metadata().State != nil }
+
+// IsGuarded reports whether v is a value that only commands may replace, unless it has expired (SPEC §22). A counter or
+// set is guarded once a command has updated it. So is a value whose expiry time a command has set or kept, which has no
+// mark if it is from before release.Guards.
+func (v *Version) IsGuarded() bool {
+	if len(v.Notes) == 0 || v.Deleted {
+		return false
+	}
+	n := v.Metadata()
+	if n.State != nil {
+		state := v.State()
+		return state.DecidedAt() != 0
+	}
+	return n.Guarded || n.Expires != 0 && !n.Expires.EndsMillisecond()
+}
+
+// Guard makes the value v guarded.
+func (v *Version) Guard() {
+	n := v.Metadata()
+	n.Guarded = true
+	v.Notes = n.Encode()
+}
 
 // State decodes the state of a counter or set.
 func (v *Version) State() merge.State {

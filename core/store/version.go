@@ -131,11 +131,11 @@ func AppendDeletedAndTTL(buf []byte, deleted bool, ttl uint32) []byte {
 
 // ReadDeletedAndTTL decodes the output of AppendDeletedAndTTL.
 func ReadDeletedAndTTL(r *codec.Reader) (deleted bool, ttl uint32) {
-	return readTTLAfterFlags(r, r.Byte())
+	return ReadTTLAfterFlags(r, r.Byte())
 }
 
-// readTTLAfterFlags is like ReadDeletedAndTTL, for a caller that has already read the byte of flags.
-func readTTLAfterFlags(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
+// ReadTTLAfterFlags is like ReadDeletedAndTTL, for a caller that has already read the byte of flags.
+func ReadTTLAfterFlags(r *codec.Reader, flags byte) (deleted bool, ttl uint32) {
 	if flags&flagExpires != 0 {
 		ttl = uint32(r.UintMax(math.MaxUint32))
 	}
@@ -161,7 +161,7 @@ func BorrowVersion(r *codec.Reader) Version {
 		Context: causal.BorrowPacked(r),
 	}
 	flags := r.Byte()
-	v.Deleted, v.TTL = readTTLAfterFlags(r, flags&^flagMetadata)
+	v.Deleted, v.TTL = ReadTTLAfterFlags(r, flags&^flagMetadata)
 	if flags&flagMetadata != 0 {
 		if notes := r.Bytes(); len(notes) > 0 {
 			v.Notes = notes

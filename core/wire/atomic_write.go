@@ -21,12 +21,10 @@ type Write struct {
 	// Credential is a hash of the secret that the client has sent, or zero. Unlike Client, it does not depend on the
 	// node's settings. Writes that have the same Client or the same nonzero Credential share their idempotency keys.
 	Credential uint64
-	// Alone makes one replica apply the write without a quorum, even if one is available. It must be false if
+	// Alone makes the write plain instead of a command, unless one of its keys is guarded. It must be false if
 	// NeedsQuorum reports true.
-	Alone bool
-	// RequireQuorum forbids applying the write without a quorum, which a write that needs none otherwise may be.
-	RequireQuorum bool
-	Changes       []Change // 1 to MaxChanges, with distinct keys
+	Alone   bool
+	Changes []Change // 1 to MaxChanges, with distinct keys
 
 	// Deadline is the time from which this request must not be applied, in Unix milliseconds, or zero. It needs an ID on
 	// a stream with an end.
@@ -129,15 +127,14 @@ func (c *Change) NeedsQuorum() bool {
 	return hasCondition || c.Previous || c.IsUpdate() && c.TTL != 0 || c.IsQueueing() || c.KeepsValueOrExpiry()
 }
 
-// NeedsQuorum reports whether the write requires a quorum. Such a write must not set Alone.
+// ReadsKey reports whether the effect of the change depends on the key's state. A command that makes such a change guards
+// the key.
+func (c *Change) ReadsKey() bool { return c.NeedsQuorum() || c.IsUpdate() }
+
+// NeedsQuorum reports whether the write cannot be plain. Such a write must not set Alone.
 func (w *Write) NeedsQuorum() bool {
-	if w.RequireQuorum || slices.ContainsFunc(w.Changes, func(c Change) bool { return c.NeedsQuorum() }) {
-		return true
-	}
-	if len(w.Changes) > 1 {
-		return w.ID != "" || slices.ContainsFunc(w.Changes, func(c Change) bool { return c.IsUpdate() })
-	}
-	return w.ID != "" && w.Changes[0].IsUpdate()
+	isTransaction := len(w.Changes) > 1
+	return w.ID != "" || slices.ContainsFunc(w.Changes, func(c Change) bool { return c.NeedsQuorum() || isTransaction && c.IsUpdate() })
 }
 
 // LeaseValue returns the value of a lease key, such as {"number":7,"holder":"ada"}. number is the fencing token.
@@ -189,19 +186,10 @@ func (c *Change) UnfitReason(value []byte, maxSetBytes int) string {
 	}
 }
 
-// The flags of an encoded Write.
-const (
-	writeAlone = 1 << iota
-	writeRequiresQuorum
-	writeHasDeadline // Deadline and Releases follow
-	writeFlagsEnd
-)
-
 // AppendWrite appends the encoding of w.
 func AppendWrite(buf []byte, w *Write) []byte {
-	buf = appendFlags(codec.AppendString(buf, w.ID), w.Alone, w.RequireQuorum)
+	buf = appendFlags(codec.AppendString(buf, w.ID), w.Alone, w.Deadline != 0)
 	if w.Deadline != 0 {
-		buf[len(buf)-1] |= writeHasDeadline
 		buf = AppendReleases(codec.AppendUint(buf, uint64(w.Deadline)), w.Releases)
 	}
 	buf = codec.AppendUint(buf, uint64(len(w.Changes)))
@@ -221,10 +209,9 @@ func AppendWrite(buf []byte, w *Write) []byte {
 func ReadWrite(data []byte) (w Write, err error) {
 	r := codec.NewReader(data)
 	w.ID = r.String()
-	flags := r.UintMax(writeFlagsEnd - 1)
-	w.Alone = flags&writeAlone != 0
-	w.RequireQuorum = flags&writeRequiresQuorum != 0
-	if flags&writeHasDeadline != 0 {
+	var hasDeadline bool
+	w.Alone, hasDeadline = readFlags(&r)
+	if hasDeadline {
 		w.Deadline = int64(r.UintMax(MaxDeadline))
 		w.Releases = ReadReleases(&r)
 		if w.Deadline == 0 {

@@ -34,6 +34,13 @@ func ValueCondition(text []byte) Condition {
 	return Condition{Asked: true, ByValue: true, Tags: []Tag{TagOf(text), TagOf(jsonvalue.Key(text))}}
 }
 
+// Always returns a condition that holds for every key, since no value has the zero tag. It makes a forwarded PUT or DELETE
+// a command.
+func Always() Condition { return Condition{Asked: true, Not: true, Tags: []Tag{{}}} }
+
+// IsAlways reports whether c is the result of Always.
+func (c *Condition) IsAlways() bool { return c.Not && len(c.Tags) == 1 && c.Tags[0] == Tag{} }
+
 // Holds reports whether the condition holds for a key in the given state.
 func (c *Condition) Holds(exists bool, value []byte) bool {
 	is := exists && (len(c.Tags) == 0 || slices.Contains(c.Tags, TagOf(value)) || c.ByValue && slices.Contains(c.Tags, TagOf(jsonvalue.Key(value))))

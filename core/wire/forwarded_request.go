@@ -163,6 +163,7 @@ type Forward struct {
 	Shard   shard.ID // OpKeyCount, OpList
 	Context causal.Context
 	Time    hlc.Time           // original timestamp of a write restored from a backup; else zero
+	Guarded bool               // that write is guarded; needs release.Guards
 	TTL     uint32             // OpPut: see store.Version
 	Sent    Stamp              // writes: the sender's estimate of the target's clock at the time of sending; zero if unknown
 	If      Condition          // OpGet: Asked marks a quorum read
@@ -174,7 +175,7 @@ func (*Forward) kind() kind { return kindForward }
 func (b *Forward) append(buf []byte) []byte {
 	buf = codec.AppendUint(buf, b.Counter)
 	buf = codec.AppendUint(buf, b.Request)
-	buf = codec.AppendBool(buf, b.Final)
+	buf = appendFlags(buf, b.Final, b.Guarded)
 	buf = append(buf, byte(b.Op))
 	buf = codec.AppendString(buf, b.Key)
 	buf = codec.AppendBytes(buf, b.Value)
@@ -190,7 +191,9 @@ func (b *Forward) append(buf []byte) []byte {
 }
 
 func (b *Forward) read(r *codec.Reader) {
-	b.Counter, b.Request, b.Final, b.Op = r.Uint(), r.Uint(), r.Bool(), Op(r.Byte())
+	b.Counter, b.Request = r.Uint(), r.Uint()
+	b.Final, b.Guarded = readFlags(r)
+	b.Op = Op(r.Byte())
 	b.Key = r.String()
 	b.Value = bytes.Clone(r.Bytes())
 	b.Shard, b.Context, b.Time = shard.ID(r.UintMax(math.MaxUint32)), causal.ReadContext(r, nil), hlc.Time(r.Uint())
@@ -216,7 +219,7 @@ type Reply struct {
 	Context causal.Packed // causal context of the request and the version read or written, without retired replicas
 	Clock   hlc.Time      // timestamp of that version
 	Dot     causal.Dot
-	Count   uint64   // OpKeyCount, or see MarkUnreadable
+	Count   uint64   // OpKeyCount, or see MarkUnreadable and MarkCommitted
 	Reason  string   // empty for StatusAnswered
 	Have    []byte   // OpList: a vector that the returned keys cover, encoded by causal.AppendVector
 	Expires hlc.Time // expiry time of the version; zero if it does not expire
@@ -228,6 +231,12 @@ func (b *Reply) MarkUnreadable() { b.Count = 1 }
 
 // IsUnreadable reports whether the request has failed because a cold value is unreadable.
 func (b *Reply) IsUnreadable() bool { return b.Status == StatusForming && b.Count == 1 }
+
+// MarkCommitted marks the result of a write as that of a command. Its sender may have asked for a plain write.
+func (b *Reply) MarkCommitted() { b.Count = 1 }
+
+// IsCommitted reports whether the reply, which must be to a write, has that mark.
+func (b *Reply) IsCommitted() bool { return b.Status.RevealsState() && b.Count == 1 }
 
 func (*Reply) kind() kind { return kindReply }
 

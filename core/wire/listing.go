@@ -29,7 +29,7 @@ type Listing struct {
 	// lists those that are commits. Since is then ignored.
 	Decisions bool
 
-	// Records adds the idempotency records to the changes of a query with Since and without Keys.
+	// Records adds the idempotency records and Entry.Guarded to the changes of a query with Since and without Keys.
 	Records bool
 
 	// Scale is a factor for the usual size of a part, or 0. With Since it is only a hint.

@@ -28,6 +28,7 @@ type Entry struct {
 	Deleted bool       // deleted or expired
 	Clock   hlc.Time   // timestamp of the write, which is its revision
 	Dot     causal.Dot // identifies the write
+	Guarded bool       // see store.Version.IsGuarded; only for a query with Listing.Records, and needs release.Guards
 
 	// Context is the context of the version, for a query with Listing.Shared. Expires is then also set for an expired key.
 	Context causal.Packed
@@ -45,6 +46,7 @@ const (
 	entryTraces   // no key: ListingPart.Traces
 	entryShared   // whether it is deleted, timestamp, dot, expiry and context
 	entryRevision // timestamp and expiry
+	entryGuarded  // as entryChanged
 )
 
 // AppendEntry appends the encoding of one key and its value to a listing response. value is JSON text, or empty.
@@ -78,6 +80,8 @@ func AppendChange(buf []byte, e *Entry) []byte {
 	kind := entryChanged
 	if e.Deleted {
 		kind = entryDeleted
+	} else if e.Guarded {
+		kind = entryGuarded
 	}
 	buf = appendDot(codec.AppendUint(append(buf, kind), uint64(e.Clock)), e.Dot)
 	if !e.Deleted {
@@ -134,8 +138,9 @@ func readEntry(r *codec.Reader) (e Entry, ok bool) {
 	switch kind := r.Byte(); kind {
 	case entryNone, entryPending, entryTraces:
 		return Entry{}, false
-	case entryChanged, entryDeleted:
+	case entryChanged, entryDeleted, entryGuarded:
 		e.Deleted = kind == entryDeleted
+		e.Guarded = kind == entryGuarded
 		e.Clock = hlc.Time(r.Uint())
 		e.Dot = readDot(r)
 		if !e.Deleted {

@@ -18,13 +18,13 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-// Format is the newest version of the file format for backups of a node. Each file is written with the oldest version
-// that can represent its contents.
+// The versions of the file format. Each file is written with the oldest one that can represent its contents, so that the
+// release to which a cluster may still be rolled back can read it.
 const (
-	Format        = 2 // adds expiring keys
-	firstFormat   = 1
+	nodeFormat    = 2 // adds expiring keys to format 1
 	clusterFormat = 3 // for ScopeCluster, which earlier releases would restore by timestamp
 	recordsFormat = 4 // for ScopeCluster with idempotency records
+	guardsFormat  = 5 // adds guarded keys to formats 2 and 4
 )
 
 const magic = "Sequitur backup, format "
@@ -62,13 +62,13 @@ type Header struct {
 	Position uint64    `json:"log-position"` // the log position of the snapshot
 	Time     time.Time `json:"time"`         // start of the backup, by the node's clock
 	Expected uint64    `json:"expected"`     // approximate number of entries; 0 if unknown
-	Expiring bool      `json:"-"`            // entries may expire; encoded in the format number
 
 	Scope Scope  `json:"scope,omitempty"`
 	Clock uint64 `json:"clock,omitempty,string"` // a hybrid time that the restored cluster's timestamps must exceed, or 0
 	Stale string `json:"stale,omitempty"`        // the reason why a snapshot of a cluster may lack acknowledged writes, or ""
 
 	WithRecords bool `json:"-"` // with ScopeCluster: entries may be idempotency records; encoded in the format number
+	WithGuards  bool `json:"-"` // entries may be guarded; encoded likewise. With ScopeCluster, it implies WithRecords
 }
 
 // Scope specifies what the entries of a backup represent.

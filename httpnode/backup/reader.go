@@ -47,14 +47,15 @@ func NewReader(from io.Reader) (*Reader, error) {
 	switch {
 	case err != nil || format < 1:
 		return nil, fmt.Errorf("%w: the first line is %q", ErrForeign, first)
-	case format > recordsFormat:
-		return nil, fmt.Errorf("%w: the file has format %d, this release reads format %d", ErrNewer, format, recordsFormat)
+	case format > guardsFormat:
+		return nil, fmt.Errorf("%w: the file has format %d, this release reads format %d", ErrNewer, format, guardsFormat)
 	}
 	kind, payload, err := r.readBlock()
 	if err == nil && (kind != headerBlock || json.Unmarshal(payload, &r.Header) != nil) {
 		err = damagedErrorf("the header block is missing or is not valid JSON")
 	}
-	r.Header.Expiring, r.Header.WithRecords = format > firstFormat, format >= recordsFormat
+	r.Header.WithRecords = format >= recordsFormat && r.Header.Scope == ScopeCluster
+	r.Header.WithGuards = format >= guardsFormat
 	return r, err
 }
 
@@ -81,7 +82,7 @@ func (r *Reader) NextWithRecords() (core.BackupEntry, error) {
 		case kind == entriesBlock:
 			r.rest = codec.NewReader(payload)
 		case kind == headerBlock && r.Header.Scope == ScopeCluster:
-			r.Header, r.Summary = Header{Expiring: true, WithRecords: r.Header.WithRecords}, Summary{}
+			r.Header, r.Summary = Header{WithRecords: r.Header.WithRecords, WithGuards: r.Header.WithGuards}, Summary{}
 			if json.Unmarshal(payload, &r.Header) != nil || r.Header.Scope != ScopeCluster {
 				return core.BackupEntry{}, damagedErrorf("a header block is not valid")
 			}

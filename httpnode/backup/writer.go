@@ -17,18 +17,20 @@ type Writer struct {
 	sum     *xxhash.Digest
 	block   []byte // the current block: 4 bytes for the length, then the payload
 	summary Summary
+	guards  bool // Header.WithGuards
 }
 
 // NewWriter starts a backup and writes its header. Each block is written with one call to to.Write.
 func NewWriter(to io.Writer, header Header) (*Writer, error) {
-	w := &Writer{to: to, sum: xxhash.New()}
-	format := firstFormat
-	if header.Scope == ScopeCluster && header.WithRecords {
+	w := &Writer{to: to, sum: xxhash.New(), guards: header.WithGuards}
+	format := nodeFormat
+	switch {
+	case header.WithGuards:
+		format = guardsFormat
+	case header.Scope == ScopeCluster && header.WithRecords:
 		format = recordsFormat
-	} else if header.Scope == ScopeCluster {
+	case header.Scope == ScopeCluster:
 		format = clusterFormat
-	} else if header.Expiring {
-		format = Format
 	}
 	first := fmt.Appendf(nil, "%s%d\n", magic, format)
 	_, _ = w.sum.Write(first)
@@ -42,7 +44,7 @@ func NewWriter(to io.Writer, header Header) (*Writer, error) {
 }
 
 // Restart cancels all entries so far, and replaces the header. It is for output that cannot be truncated, and requires
-// ScopeCluster. It cannot change Header.WithRecords.
+// ScopeCluster. It cannot change Header.WithRecords or Header.WithGuards.
 func (w *Writer) Restart(header Header) error {
 	err := w.writeJSONBlock(headerBlock, header)
 	w.beginBlock(entriesBlock)
@@ -50,9 +52,11 @@ func (w *Writer) Restart(header Header) error {
 	return err
 }
 
-// Add appends an entry.
+// Add appends an entry. It keeps its guard only with Header.WithGuards.
 func (w *Writer) Add(s *core.BackupEntry) error {
-	w.block = core.AppendBackupEntry(w.block, s)
+	entry := *s
+	entry.Guarded = s.Guarded && w.guards
+	w.block = core.AppendBackupEntry(w.block, &entry)
 	w.summary.Count(s)
 	if len(w.block) < blockSize {
 		return nil

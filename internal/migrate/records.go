@@ -20,21 +20,22 @@ const (
 // maxClockLead is how far a hybrid time may be ahead of the wall clock, and still count as a time that has passed.
 const maxClockLead = time.Minute
 
-// Records raises the disk records of a node to core.RecordFormat, in place. wallMillis is the time of the node's clock.
+// Records raises the disk records of a node to core.OldestRecordFormat, in place. wallMillis is the time of the
+// node's clock.
 //
 // It returns the records that it has changed. The caller must store them atomically with the first records of the
 // machine, or before these. Until then the disk has the earlier format, and the next start migrates it again. Records
 // changes nothing if the format is current or unknown, and leaves a malformed record for core.New to reject.
 func Records(records []core.Record, wallMillis int64) (changed []core.Record) {
 	format := formatOf(records)
-	if format == 0 || format >= core.RecordFormat {
+	if format == 0 || format >= core.OldestRecordFormat {
 		return nil
 	}
 	for i := range records {
 		record := &records[i]
 		switch string(record.Key) {
 		case formatKey:
-			record.Value = codec.AppendUint(nil, core.RecordFormat)
+			record.Value = codec.AppendUint(nil, core.OldestRecordFormat)
 		case leaseVoteKey:
 			record.Value = nil
 		case replicaStateKey:

@@ -52,7 +52,7 @@ func (k *mergedKey) entry() (e core.BackupEntry, err error) {
 		return k.imported.read()
 	}
 	v := k.readable
-	e = core.BackupEntry{Key: v.Key, Value: v.Value, Time: v.Clock()}
+	e = core.BackupEntry{Key: v.Key, Value: v.Value, Time: v.Clock(), Guarded: v.IsGuarded()}
 	if expires := v.Expires(); expires != 0 {
 		e.SetExpiry(expires)
 	}

@@ -35,11 +35,11 @@ type Request struct {
 	Change wire.Change
 	// ImportTime is the original timestamp if Change comes from a backup, and otherwise zero.
 	ImportTime hlc.Time
+	// ImportGuarded reports that the value in that backup is guarded.
+	ImportGuarded bool
 
 	// Committed holds the values of unresolved intents whose commit the request depends on.
 	Committed []store.Version
-	// StaysPlain rules out the verdict NeedsQuorum.
-	StaysPlain bool
 	// HasWaited reports that the request has been blocked for longer than a lock usually lasts.
 	HasWaited bool
 

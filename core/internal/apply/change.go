@@ -72,6 +72,7 @@ func (e *evaluation) evaluate(change *wire.Change, current keyState) (next store
 		return next, e.describe(wire.StatusUnmet, current)
 	}
 	e.setExpiry(&next, change, effect.Expires)
+	e.guardIfNeeded(&next, change, current)
 	e.passOnReceipts(&next, current.Version)
 	return next, effect
 }

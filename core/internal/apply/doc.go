@@ -22,6 +22,7 @@
 //	values.go             reading a value, which may be cold
 //	change.go             the effect of one change on one key
 //	single.go             a write of one key, plain or logged; imports
+//	guard.go              the keys that only commands may write
 //	admit.go              the checks that can reject a write, in order
 //	expiry.go             the expiry times that a request sets and observes
 //	records.go            finding, replaying and keeping idempotency records

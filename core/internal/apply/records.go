@@ -13,9 +13,6 @@ import (
 // An idempotency record keeps the first response to a write: a receipt for one key, or the decision of a transaction. It
 // is stored atomically with the write, under a system key that expires (SPEC §23).
 
-// plainWindow bounds how long the receipt of a plain write is kept, because such writes are frequent.
-const plainWindow = time.Minute
-
 const (
 	reasonLate       = "Outcome unknown: this request came after its deadline and wrote nothing, but an earlier copy may have taken effect"
 	reasonSuperseded = "A later call has used the stream of this idempotency key, so this request is a late copy" +
@@ -145,9 +142,6 @@ func (e *evaluation) mayMissRecord() bool {
 
 // respondFromRecord ends a step whose idempotency key has been used.
 func (e *evaluation) respondFromRecord(r *record) {
-	if e.isPlain() && r.use != late {
-		e.out.After = AfterAll
-	}
 	switch {
 	case r.use == late:
 		e.refuseID(Reply{Status: wire.StatusLate, Clock: max(e.in.Times.Passed, e.in.Times.Latest), Reason: reasonLate})
@@ -160,7 +154,7 @@ func (e *evaluation) respondFromRecord(r *record) {
 	default:
 		e.replayReceipt(&r.receipt, r.version)
 	}
-	if e.step.Kind == hidden.Apply && !e.isPlain() && r.use != late { // a plain write may be on this node alone
+	if e.step.Kind == hidden.Apply && r.use != late { // a plain write of release 0.7.0 may have left the record on this node alone
 		e.out.NeedsEntry = e.out.NeedsEntry || e.out.Reply.Dot.Replica != e.in.Next.Replica
 	}
 }
@@ -211,11 +205,7 @@ func (e *evaluation) keepReceipt(effect wire.Effect) {
 		e.keepOnStream(step.Call, hidden.NewStreamReceipt(step.Call.Number, receipt), step.Account)
 		return
 	}
-	window := e.window(step.Brief)
-	if e.isPlain() {
-		window = min(e.in.Limits.RepeatWindow, plainWindow)
-	}
-	e.keepRecord(hidden.ReceiptKey(e.request.Slot, step.ID), hidden.AppendReceipt(nil, &receipt), TTLOf(window), step.Account)
+	e.keepRecord(hidden.ReceiptKey(e.request.Slot, step.ID), hidden.AppendReceipt(nil, &receipt), TTLOf(e.window(step.Brief)), step.Account)
 }
 
 // keepOutcome records the decision of a transaction that has no intents left.

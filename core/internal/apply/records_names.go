@@ -43,7 +43,7 @@ func (e *evaluation) noteSender() {
 	ttl := TTLOf(e.in.Limits.RepeatWindow)
 	validUntil := afterSeconds(max(e.time, e.start()), ttl)
 	// The next leader may not have a version that a plain write has made.
-	if names.Covers(s.Name, validUntil) && (e.isPlain() || current.Dot.Replica == e.in.Next.Replica) {
+	if names.Covers(s.Name, validUntil) && current.Dot.Replica == e.in.Next.Replica {
 		return
 	}
 	renewed := hidden.Name{Name: s.Name, Until: afterSeconds(validUntil, ttl)}

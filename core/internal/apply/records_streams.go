@@ -41,8 +41,7 @@ func (e *evaluation) isLate(latest *hidden.StreamRecord) bool {
 	return e.in.Times.Passed.Millis() >= e.step.Deadline
 }
 
-// keepOnStream replaces the record of a stream. It has the same time to live for all kinds of writes, because it also
-// stands for the records that it replaces.
+// keepOnStream replaces the record of a stream.
 func (e *evaluation) keepOnStream(call hidden.StreamCall, next hidden.StreamRecord, account store.Account) {
 	ttl := TTLOf(e.in.Limits.BriefWindow)
 	if call.End != 0 {
@@ -60,9 +59,6 @@ func (e *evaluation) recordLastsUntilEnd() bool {
 
 // earlierCalls returns hidden.StreamRecord.Earlier for the record of call.
 func (e *evaluation) earlierCalls(call hidden.StreamCall) uint64 {
-	if e.isPlain() { // it may replace records that this replica has not seen
-		return 0
-	}
 	isOtherCall := func(open store.Version) bool {
 		other := hidden.StreamCallOfDecision(open.Key)
 		return other.Stream == call.Stream && other.Number != call.Number

@@ -20,7 +20,7 @@ const (
 	Lacking                        // the node lacks the resource Result.Lacks
 	Locked                         // the command must wait for a key
 	Missing                        // the command must wait for the write Result.Missing
-	NeedsQuorum                    // the plain write should run as a command, if there is a quorum
+	NeedsQuorum                    // the plain write must run as a command
 	Cold                           // the request must run again once all of Result.Used is resident
 )
 

@@ -5,15 +5,18 @@ import (
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
-	"github.com/sequitur-kv/sequitur/core/merge"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// writeKey runs a write of one key: plain or as a command, with or without an idempotency key.
+// writeKey runs a write of one key, plain or as a command.
 func (e *evaluation) writeKey(change *wire.Change) {
 	hasID := e.hasID()
+	if hasID && e.isPlain() { // from a coordinator of release 0.7.0
+		e.out.Verdict = NeedsQuorum
+		return
+	}
 	if hasID && !e.admitID() {
 		return
 	}
@@ -21,7 +24,7 @@ func (e *evaluation) writeKey(change *wire.Change) {
 		return
 	}
 	current := e.read(change.Key)
-	if e.isPlain() && !e.request.StaysPlain && resetsLoggedValue(change, current) {
+	if e.isPlain() && e.isGuarded(change.Key, current) {
 		e.out.Verdict = NeedsQuorum
 		return
 	}
@@ -34,8 +37,7 @@ func (e *evaluation) writeKey(change *wire.Change) {
 		return
 	}
 
-	restsOnCurrent := change.IsUpdate() || hasID && !writes
-	if e.isPlain() && current.Version != nil && restsOnCurrent {
+	if e.isPlain() && current.Version != nil && change.IsUpdate() {
 		e.dependOn(current.Context)
 	}
 	if !e.isPlain() && effect.Failed() {
@@ -63,23 +65,6 @@ func (e *evaluation) respondWithEffect(status wire.Status, effect *wire.Effect, 
 	}
 }
 
-// resetsLoggedValue reports whether a change replaces a counter to which commands have added, or a key whose expiry
-// time commands pass on. Such a value cannot be cut at a timestamp, so only the log can order the reset with its updates.
-func resetsLoggedValue(change *wire.Change, current keyState) bool {
-	if current.Version == nil || len(current.Notes) == 0 || change.IsUpdate() {
-		return false
-	}
-	expires := current.Metadata().Expires
-	if expires != 0 && !expires.EndsMillisecond() && !current.Deleted {
-		return true
-	}
-	if !current.IsCounterOrSet() {
-		return false
-	}
-	state := current.State()
-	return state.Kind() == merge.Counter && state.DecidedAt() != 0
-}
-
 // importKey writes a version from a backup, with its original timestamp.
 func (e *evaluation) importKey(change *wire.Change) {
 	current := e.read(change.Key)
@@ -97,6 +82,9 @@ func (e *evaluation) importKey(change *wire.Change) {
 	}
 	if !shard.IsSystemKey(change.Key) {
 		setTiebreaker(&next, importTiebreaker(change.Value))
+	}
+	if e.request.ImportGuarded && !next.Deleted {
+		next.Guard()
 	}
 	e.write(next)
 	e.backdate(e.request.ImportTime)

@@ -3,6 +3,7 @@ package apply
 import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
+	"github.com/sequitur-kv/sequitur/core/internal/coordinator"
 	"github.com/sequitur-kv/sequitur/core/store"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -29,6 +30,10 @@ func (e *evaluation) runPlainStep() {
 func (e *evaluation) prepare() {
 	change := &e.step.Change
 	current := e.read(change.Key)
+	if e.isGuarded(change.Key, current) { // the coordinator starts over with commands
+		e.reject(wire.StatusNoMajority, "A key of the transaction is guarded, so it needs a quorum"+coordinator.NothingWritten)
+		return
+	}
 	next, effect := e.evaluate(change, current)
 	if !e.admitChange(change, current, &effect) {
 		return

@@ -96,13 +96,13 @@ type Result struct {
 	Merged  bool // Context includes that of the request
 
 	Unreadable bool // with wire.StatusForming: no source has delivered a cold value
+	Committed  bool // the owner has run the write as a command
 
 	Dot     causal.Dot // of the version that was read or written
 	Clock   hlc.Time   // its timestamp
 	Expires hlc.Time   // its expiry time, or zero
 
-	Have   []byte        // for hidden.Lock: the encoded applied vector of the shard
-	LateAt time.Duration // when the owner of a plain write begins to reject it as late
+	Have []byte // for hidden.Lock: the encoded applied vector of the shard
 }
 
 // rejectsKey reports whether r rules out every further request with the write's idempotency key and deadline.
@@ -123,7 +123,7 @@ const (
 	Repeated      Event = iota // a request with an unknown outcome will be sent again
 	Replayed                   // an earlier request with the same idempotency key has decided the transaction
 	SecondAttempt              // a transaction has begun its second attempt
-	WithoutQuorum              // it continues without a quorum
+	WithoutQuorum              // a plain transaction has begun
 	Fenced                     // its attempt was aborted
 )
 

@@ -13,11 +13,11 @@ import (
 // and one command, hidden.Commit, then evaluates the changes of the home shard and commits (§24).
 
 // canCommitAtHome reports whether the current attempt may take no locks in the home shard. Usually only the first one
-// does, since it waits for no lock and so may take the shards in any order. The transaction must not need the fallback to
-// an arbiter, and one failed node must not leave the outcome unknown, or the other shard would stay locked.
+// does, since it waits for no lock and so may take the shards in any order. One failed node must not leave the outcome
+// unknown, or the other shard would stay locked.
 func (t *transaction) canCommitAtHome() bool {
 	mayTry := !t.locksHome && (t.tries == 1 || t.addsOnlyAtHome())
-	return len(t.groups) == 2 && mayTry && t.NeedsQuorum() && t.in.HomeHasSpareVoter
+	return len(t.groups) == 2 && mayTry && !t.Alone && t.in.HomeHasSpareVoter
 }
 
 // addsOnlyAtHome reports whether the transaction has counters, and all are in the home shard. It then waits for locks

@@ -78,18 +78,15 @@ func (t *Task) after(delay time.Duration, then func()) ID {
 }
 
 // retry calls again after a short delay. It returns false if it is too late to retry.
-func (t *Task) retry(again func()) bool { return t.retryAfter(0, again) }
-
-// retryAfter is like retry, but the delay begins no sooner than earliest.
-func (t *Task) retryAfter(earliest time.Duration, again func()) bool {
+func (t *Task) retry(again func()) bool {
 	now := t.in.Now
 	if t.in.Stopping { // the node does not exit until its clients' writes have ended
 		t.until = min(t.until, now+t.config.RetryInterval)
 	}
-	if earliest = max(earliest, now); earliest >= t.until || t.in.Ended {
+	if now >= t.until || t.in.Ended {
 		return false
 	}
-	t.after(earliest-now+t.config.HeartbeatInterval/8, again)
+	t.after(t.config.HeartbeatInterval/8, again)
 	return true
 }
 

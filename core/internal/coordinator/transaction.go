@@ -88,8 +88,8 @@ func (t *transaction) attempt() {
 	if t.whole.Call.Exists() {
 		t.try.Decision = t.whole.Call.DecisionKey(home)
 	}
-	t.Alone = t.Alone || !c.HasShardLogs() && !t.NeedsQuorum()
 	if t.Alone {
+		t.note(WithoutQuorum)
 		t.try.Arbiter = t.in.Arbiter
 		if t.try.Arbiter == 0 {
 			t.respondToClient(Result{Status: wire.StatusShardDown})
@@ -104,7 +104,7 @@ func (t *transaction) attempt() {
 		t.groups = append(t.groups, keyGroup{indexes: indexes})
 	}
 	switch {
-	case len(t.groups) == 1 && t.NeedsQuorum(): // any other transaction is prepared first, so that it can still fall back
+	case len(t.groups) == 1 && !t.Alone:
 		t.transact(home)
 	case t.canCommitAtHome():
 		t.lockOtherShard(home)
@@ -259,9 +259,8 @@ func (t *transaction) giveWay(r Result) {
 	t.undo()
 	isBrief := r.Status == wire.StatusBusy || r.Status == wire.StatusForming && !r.Unreadable
 	again := isBrief || r.Status == wire.StatusUnknown || t.doubt && !r.rejectsKey() && !t.leavesRetryToClient(&r)
-	if r.Status == wire.StatusNoMajority && !t.Alone && !t.NeedsQuorum() {
-		t.note(WithoutQuorum)
-		t.Alone = true
+	if r.Status == wire.StatusNoMajority && t.Alone { // one of its keys is guarded
+		t.Alone = false
 		again = true
 	}
 	switch {

@@ -27,10 +27,9 @@ type write struct {
 	print   uint32
 	digest  hidden.Digest
 
-	decided bool     // the write of one key was last sent as a command
-	doubt   bool     // an earlier attempt may have taken effect
-	fence   hlc.Time // attempts up to this time are known to be rejected
-	sentAt  hlc.Time // of the latest attempt or, if doubt is set, of the first one that may have taken effect
+	doubt  bool     // an earlier attempt may have taken effect
+	fence  hlc.Time // attempts up to this time are known to be rejected
+	sentAt hlc.Time // of the latest attempt or, if doubt is set, of the first one that may have taken effect
 }
 
 // NewWrite returns the task for a valid request of a client that has seen the given context. now is the monotonic time.
@@ -81,6 +80,7 @@ func (w *write) sendSingleKeyWrite() {
 	step := &hidden.Step{Kind: hidden.Apply, Change: *change}
 	if w.ID != "" {
 		w.identify(step, change.Key)
+		step.Attempt.Time = w.attemptTime()
 		if w.Client != "" {
 			step.OldID = hidden.IDOf(change.Key, w.ID)
 		}
@@ -89,11 +89,7 @@ func (w *write) sendSingleKeyWrite() {
 		w.respondToClient(Result{Status: wire.StatusUnknown})
 		return
 	}
-	w.decided = w.RequireQuorum || change.NeedsQuorum() || w.ID != "" && (!w.Alone || w.doubt)
-	if w.decided && w.ID != "" {
-		step.Attempt.Time = w.attemptTime()
-	}
-	request := Request{Key: change.Key, Step: step, Context: w.follows, Command: w.decided, Copies: w.copies, IsWhole: true}
+	request := Request{Key: change.Key, Step: step, Context: w.follows, Command: !w.Alone, Copies: w.copies, IsWhole: true}
 	w.send(request, w.handleSingleKeyResult)
 }
 
@@ -154,15 +150,15 @@ func (w *write) handleSingleKeyResult(r Result) {
 	}
 	switch outdated := w.recordResult(&r); {
 	case outdated && !w.gone && w.retry(w.sendSingleKeyWrite):
-	case !w.decided && foundExpiringValue(&r):
-		w.RequireQuorum = true
+	case w.Alone && !r.Committed && foundExpiringValue(&r):
+		w.Alone = false
 		w.follows = w.seen.Clone()
 		w.sendSingleKeyWrite()
 	case r.Status.RevealsState():
 		w.respondWithOutcome(r)
 	case r.rejectsKey() || !w.doubt, w.leavesRetryToClient(&r):
 		w.respondToClient(r)
-	case w.ID != "" && w.retryAfter(r.LateAt, w.sendSingleKeyWrite): // or a plain attempt could overwrite later writes
+	case w.ID != "" && w.retry(w.sendSingleKeyWrite):
 		w.note(Repeated)
 	default:
 		w.respondToClient(Result{Status: wire.StatusUnknown})
@@ -189,7 +185,7 @@ func foundExpiringValue(r *Result) bool {
 // the response from that outcome.
 func (w *write) respondWithOutcome(r Result) {
 	outcome, _ := wire.ReadOutcome(r.Value)
-	outcome.Committed = w.decided || len(w.Changes) > 1 && !w.Alone
+	outcome.Committed = !w.Alone || r.Committed
 	failed := len(outcome.Effects) > 0 && outcome.Effects[0].Failed()
 	if !failed {
 		setWrittenRevisions(outcome.Effects, r.Clock)

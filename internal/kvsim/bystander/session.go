@@ -86,7 +86,7 @@ func (s *session) encode(r request) *shell.Request {
 }
 
 func (s *session) encodeWrite(r request) []byte {
-	write := wire.Write{ID: Name + s.nextValue(), RequireQuorum: true}
+	write := wire.Write{ID: Name + s.nextValue()}
 	for _, key := range r.keys {
 		change := wire.Change{Key: key, Action: wire.Delete}
 		if r.kind == put {

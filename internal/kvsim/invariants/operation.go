@@ -209,10 +209,7 @@ func (w *Workload) chooseWriteQuorum(seed netsim.Seed, client, number int) core.
 	if !draw.Chance(w.Confirmed) {
 		return core.CopiesOne
 	}
-	if draw.Below(4) == 0 {
-		return core.CopiesAll
-	}
-	return core.CopiesMajority
+	return oneOf(&draw, core.CopiesAll, core.CopiesMajority, core.CopiesDefault, core.CopiesDefault)
 }
 
 // chooseTTL picks the time to live of a value in seconds, or 0 for no expiry.

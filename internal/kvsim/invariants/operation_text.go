@@ -262,7 +262,9 @@ func (s scenarioSystem) parseAdminRequest(r *capsuleRequest, verb string, words 
 }
 
 // copiesNames returns the capsule names of the core.WriteConcern values.
-func copiesNames() []string { return []string{"", "majority", "all"} }
+func copiesNames() []string {
+	return []string{core.CopiesMajority: "majority", core.CopiesAll: "all", core.CopiesDefault: "confirm"}
+}
 
 // parseCopies parses the number of replicas that a write waits for.
 func parseCopies(word string) (core.WriteConcern, bool) {

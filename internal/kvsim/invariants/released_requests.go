@@ -109,7 +109,7 @@ func (c *client) encodeChange(o *Operation) []byte {
 		}
 		return c.changes.last
 	}
-	w := wire.Write{Alone: o.Change.Alone}
+	w := wire.Write{Alone: o.Change.Alone && !o.Change.ID}
 	for i, key := range strings.Split(o.Key, ",") {
 		change, ok := c.changeOfKey(o, key, i == 0)
 		if !ok {

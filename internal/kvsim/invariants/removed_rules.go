@@ -17,7 +17,7 @@ failure.has_a_cause final.counts_all_copies final.is_the_last_write form.one_fou
 forward.ends_at_an_owner forward.has_an_answer forward.is_marked_with_its_write forward.is_tried_again
 forward.runs_in_time gap.starts_a_repair have.never_falls have.own_is_last_write have.within_finals
 holdings.are_sent_while_wanted import.is_the_original join.has_a_cause joint.is_seen_whole layout.waits_for_all
-lease.fences_earlier_holders lease.has_one_holder leaver.hands_over life.ends_for_a_cause log.goes_on
+lease.fences_earlier_holders lease.has_one_holder leaver.hands_over life.ends_for_a_cause liveness.default_uses_quorum log.goes_on
 log.keeps_its_times log.positions_coincide log.waits_for_what_exists mandate.is_handed_over mandate.is_kept
 message.has_one_encoding message.is_for_somebody_else message.serves_a_purpose message.stays_as_it_is oracle.features_follow_upgrade
 order.part_waits_for_what_it_tells page.is_torn_as_a_last_resort part.has_what_is_wanted part.is_of_who_had_room

@@ -164,6 +164,8 @@ func (r *run) explainResponse(s *harness.Server, opIndex int32, status wire.Stat
 		r.addReason(opIndex, "%s finds that the condition fails, so it writes nothing", name)
 	case plan.If != unconditional:
 		r.addReason(opIndex, "%s responds, because a quorum has committed the write", name)
+	case plan.Copies == core.CopiesDefault:
+		r.addReason(opIndex, "%s responds, because most replicas have acknowledged the write, or too few can", name)
 	case plan.Copies != core.CopiesOne:
 		r.addReason(opIndex, "%s responds, because enough replicas have acknowledged the write", name)
 	default:

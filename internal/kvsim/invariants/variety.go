@@ -94,7 +94,7 @@ func (s *Scenario) diversifyWrite(w *Workload, draw *netsim.Stream, o *Operation
 		}
 	}
 	if draw.Below(6) == 0 {
-		o.Copies = oneOf(draw, core.CopiesMajority, core.CopiesMajority, core.CopiesAll)
+		o.Copies = oneOf(draw, core.CopiesDefault, core.CopiesMajority, core.CopiesAll)
 	}
 	if o.Op != wire.OpPut {
 		return

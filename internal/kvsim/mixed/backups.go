@@ -53,7 +53,7 @@ func (r *run) importCalls() (calls []oracle.Call) {
 			continue
 		}
 		call := oracle.Call{
-			Name: "import-" + key, Session: session + len(calls), Returned: time.Nanosecond, NoQuorum: true,
+			Name: "import-" + key, Session: session + len(calls), Returned: time.Nanosecond,
 			Changes: []oracle.Change{{Key: key, Action: oracle.Put, Value: savedValue(key)}}, Imported: uint64(imports[at].Time),
 		}
 		if len(r.Losses) > 0 {

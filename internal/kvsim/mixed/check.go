@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/faults"
@@ -58,10 +59,7 @@ func (r *run) checkHistory(*harness.Run, *harness.Observation) error {
 		call.Unlogged = r.isUnlogged(i)
 	}
 	r.log.ClockErrors = faults.OutvotedClockErrors(r.faults, r.Nodes, r.toleratedClocks())
-	v := r.checkFallbacks()
-	if v == nil {
-		v = r.consultOracle()
-	}
+	v := r.consultOracle()
 	if v == nil {
 		v = cmp.Or(r.checkLiveness(), r.checkIsolatedNodes(), r.checkServiceWithoutVolumes())
 	}
@@ -115,7 +113,7 @@ func (r *run) relatedOperations(culprit int, explanation string) *[]int {
 func (r *run) consultOracle() *oracle.Violation {
 	imports := r.importCalls()
 	end := r.endOfGuarantees()
-	h := oracle.History{Calls: imports, ClockErrors: r.log.ClockErrors}
+	h := oracle.History{Calls: imports, ClockErrors: r.log.ClockErrors, GuardsFrom: r.log.GuardsFrom}
 	h.AwaitsImports = r.Cluster.RestoresSnapshot && !r.Cluster.RestoresParts // an operator may give up a part
 	for _, call := range r.log.Calls {
 		if call.Invoked >= end {
@@ -207,6 +205,9 @@ func (r *run) afterStep(_ *harness.Run, o *harness.Observation) {
 		r.Observe(&o.Server.Input.Request)
 	}
 	r.observeClocks(o.Server)
+	if c := o.Server.Machine.Configuration(); c != nil && !c.Enables(release.Guards) {
+		r.log.GuardsFrom = r.World.Now().Duration()
+	}
 	if len(r.layouts) > 0 && r.layouts[0].Cluster != r.Known.Cluster { // a crash or lost disks have undone the bootstrap
 		r.undone = append(r.undone, r.layouts...)
 		r.layouts = nil

@@ -19,12 +19,8 @@ import (
 // be lost only with more than half of the log's voters. In both cases the harness must have found it lost.
 func (r *run) lostAt(i int) netsim.Time {
 	call := &r.log.Calls[i]
-	origin := call
-	if first := r.log.FirstAttempt(call); call.Replayed && first.NoQuorum {
-		origin = first
-	}
-	plain := !origin.IsCommand() && origin.Commit != oracle.Committed
-	invoked := netsim.Time(origin.Invoked)
+	plain := !call.IsCommand() && call.Commit != oracle.Committed
+	invoked := netsim.Time(call.Invoked)
 	var gone []view.IncarnationID
 	for n, l := range r.Losses {
 		if call.Changes == nil || l.At < invoked && !r.Known.HasWrittenSince(l.Life, invoked) {
@@ -32,7 +28,7 @@ func (r *run) lostAt(i int) netsim.Time {
 		}
 		gone = append(gone, l.Life)
 		losesLog := destroysLogMajority(r.configurationBefore(l), r.Losses[:n+1], call)
-		losesPlain := plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
+		losesPlain := plain && len(gone) >= r.promisedDisks(i) && r.wasOwner(gone, call)
 		if !losesLog && !losesPlain {
 			continue
 		}
@@ -133,11 +129,11 @@ func (r *run) wasOwner(lives []view.IncarnationID, call *oracle.Call) bool {
 	return false
 }
 
-// promisedDisks returns the minimum number of disks that must hold the plain write of call once it is acknowledged.
-func (r *run) promisedDisks(call *oracle.Call) int {
-	a := &r.log.Attempts[slices.IndexFunc(r.log.Calls, func(c oracle.Call) bool { return c.Name == call.Name && c.Invoked == call.Invoked })]
+// promisedDisks returns the minimum number of disks that must hold the plain write of call i once it is acknowledged.
+func (r *run) promisedDisks(i int) int {
+	call, a := &r.log.Calls[i], &r.log.Attempts[i]
 	c := r.layoutAt(netsim.Time(call.Returned)).Configuration
-	if c == nil || a.Request.Copies == core.CopiesOne || call.Status != oracle.OK {
+	if c == nil || a.Request.Copies == core.CopiesOne || call.Status != oracle.OK || a.Response.Unconfirmed {
 		return 1
 	}
 	owners := r.Nodes

@@ -23,18 +23,14 @@ var (
 	}
 	minorityResponds = oracle.Rule{
 		Name: "liveness.minority_responds",
-		Description: "in a service run, a node that has been cut off for 5 s accepts a plain PUT of its own shard, and gives every " +
+		Description: "in a service run, a node that has been cut off for 5 s accepts a plain PUT of an unguarded key of its own shard, and gives every " +
 			"other write of one key a definite response",
-	}
-	usesQuorum = oracle.Rule{
-		Name:        "liveness.default_uses_quorum",
-		Description: "under the default setting, a probe of a service run is a command if it writes, and is served by a node with a quorum if it reads",
 	}
 )
 
 // Rules returns the correctness rules that are checked in every simulated run.
 func Rules() []oracle.Rule {
-	return append(oracle.Rules(), liveness, minorityResponds, servesWithoutVolumes, usesQuorum)
+	return append(oracle.Rules(), liveness, minorityResponds, servesWithoutVolumes)
 }
 
 // callsByOperation returns the indexes of the calls of each operation in r.plan.
@@ -122,9 +118,10 @@ func (r *run) checkIsolatedNodes() *oracle.Violation {
 		if !isTrial || r.Tier() != harness.Service || !r.wasIsolated(a.Node, a.At-recoveryTime, netsim.Time(call.Returned)) {
 			continue
 		}
-		replicas, _ := r.Replicas(call.Changes[0].Key)
-		isPlainPut := !call.IsCommand() && call.Changes[0].Action == oracle.Put && a.Request.Copies == core.CopiesOne
-		isOwner := slices.Contains(replicas, a.Node) && !r.HasLostDisk(a.Node) // with a new disk, it may not know that yet
+		change := &call.Changes[0]
+		needsOneReplica := a.Request.Copies == core.CopiesOne || a.Request.Copies == core.CopiesDefault
+		isPlainPut := !call.IsCommand() && change.Action == oracle.Put && needsOneReplica && !r.log.MayBeGuarded(change.Key, call.Returned)
+		isOwner := slices.Contains(r.ownersOf(change.Key), a.Node) && !r.HasLostDisk(a.Node) // with a new disk, it may not know that yet
 		problem := ""
 		switch {
 		case call.Status == oracle.Unknown:
@@ -152,15 +149,4 @@ func (r *run) wasIsolated(node int, from, to netsim.Time) bool {
 		}
 	}
 	return onlyOutages && isolated && running
-}
-
-// checkFallbacks returns a violation if a probe with the default setting did without a quorum.
-func (r *run) checkFallbacks() *oracle.Violation {
-	at := slices.IndexFunc(r.log.Attempts, func(a workload.Attempt) bool { return a.FellBack && r.isProbe(a.Operation) })
-	if at < 0 {
-		return nil
-	}
-	return &oracle.Violation{Rule: usesQuorum.Name, Call: at, Explanation: fmt.Sprintf(
-		"%s found no node with a quorum, although a majority of each shard had been undisturbed for %v",
-		r.log.Calls[at].Name, recoveryTime)}
 }

@@ -40,16 +40,16 @@ func (r *run) hadQuorum(i int) bool {
 	return contacted >= 0 && !isOut(contacted) && !slices.ContainsFunc(c.Shards, lacksMajority)
 }
 
-// Replicas implements workload.Cluster.
-func (r *run) Replicas(key string) (nodes []int, multiRegion bool) {
+// ownersOf returns the nodes that serve a key.
+func (r *run) ownersOf(key string) (nodes []int) {
 	c := r.layoutAt(r.World.Now()).Configuration
 	if c == nil {
-		return nil, false
+		return nil
 	}
 	for _, m := range c.Shard(c.Layout.Owner(shard.SlotOf(key))).Serving {
 		nodes = append(nodes, slices.Index(r.Names, c.Members[m].Address))
 	}
-	return nodes, r.Regions > 0 && slices.ContainsFunc(nodes, func(node int) bool { return r.regionOf(node) != r.regionOf(nodes[0]) })
+	return nodes
 }
 
 // IsRunning implements workload.Cluster.

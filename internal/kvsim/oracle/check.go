@@ -15,6 +15,7 @@ var (
 	ruleRejected     = Rule{"oracle.rejected_has_no_effect", "a rejected request or a failed condition changes no key"}
 	ruleResponse     = Rule{"oracle.response_fits_request", "a condition or a bound fails exactly if the value in the response violates it, and a page has only keys of its range, in order"}
 	ruleCommitted    = Rule{"oracle.command_is_committed", "the response to a successful command reports that a quorum committed it"}
+	ruleGuarded      = Rule{"oracle.guarded_key_takes_commands", "a write is a command if its session has seen a command change the key based on its state, unless the key may since have been deleted, expired or overwritten by a concurrent plain write"}
 	ruleOnce         = Rule{"oracle.exactly_once", "a write takes effect once, and every retry with its idempotency key gets the same response"}
 	ruleStale        = Rule{"oracle.no_stale_value", "no request sees a value that a write in its causal past, or an earlier command, has replaced"}
 	ruleUpdate       = Rule{"oracle.no_lost_update", "an addition or insertion stays until a later write removes it"}
@@ -30,7 +31,7 @@ var (
 // Rules returns all rules.
 func Rules() []Rule {
 	return []Rule{
-		ruleWritten, ruleRejected, ruleResponse, ruleCommitted, ruleOnce,
+		ruleWritten, ruleRejected, ruleResponse, ruleCommitted, ruleGuarded, ruleOnce,
 		ruleStale, ruleUpdate, ruleExpiry, ruleConverged, ruleSerializable,
 		ruleCausal, ruleRises, ruleRevision,
 	}
@@ -38,7 +39,7 @@ func Rules() []Rule {
 
 // DestroyedDisks is the exemption that allows a write to be lost when the disks that held it are destroyed. It applies
 // to the writes that have Call.LostAt set.
-var DestroyedDisks = Rule{"write-on-destroyed-disks", "an acknowledged plain write may be lost once every disk that held it is destroyed, if its write concern " +
+var DestroyedDisks = Rule{"write-on-destroyed-disks", "an acknowledged plain write may be lost once every disk that held it is destroyed, if it was unconfirmed or its write concern " +
 	"required no more disks; an unacknowledged one once a disk of its shard is; a command once more than half of its shard's disks are, and its retry then runs again"}
 
 // Exemptions returns the exceptions to the store's guarantees. Each one exempts individual writes or responses from a
@@ -47,7 +48,6 @@ func Exemptions() []Rule {
 	return []Rule{
 		DestroyedDisks,
 		{"unseen-plain-write", "a plain write and a command that did not see it may override each other, and a reset of a counter discards plain additions that did not see it"},
-		{"retried-plain-write", "each attempt of a write with w=1 may take effect, even with an idempotency key"},
 		{"other-smallest-key", "an idempotency key belongs to the smallest key of its write, so it may be used again with another one"},
 		{"torn-page", "a page that is marked torn may miss any change of a transaction, and its keys are checked one by one"},
 		{"wrong-clock", "while a clock is wrong, the order of concurrent writes and the time of an expiry may be wrong by as much, " +
@@ -79,7 +79,7 @@ func Check(h *History) *Violation {
 	a := &historyChecker{History: h}
 	a.groupCallsIntoEvents()
 	for _, step := range []func() *Violation{
-		a.checkResponses, a.checkIdempotency, a.checkExpiryTimes, a.checkVisibility, a.checkConvergence, a.checkChildren,
+		a.checkResponses, a.checkIdempotency, a.checkExpiryTimes, a.checkVisibility, a.checkGuards, a.checkConvergence, a.checkChildren,
 		a.checkRevisionsArePresent, a.checkRevisions, a.checkSerializability, a.checkCausalOrder,
 	} {
 		if v := step(); v != nil {

@@ -2,10 +2,9 @@
 // see, and knows nothing about the protocol. Its only other inputs are facts about the injected faults: how wrong the
 // clocks were, whether a quorum was reachable, and which writes were on destroyed disks only.
 //
-// A command is a write that a quorum decides: one with a condition, a bound or an idempotency key, a transaction with a
-// counter or a set, a change of a counter or set that expires, or one whose request requires a quorum. All other writes
-// are plain. A reset is a PUT, a DELETE or the acquisition of a lease. An update is an addition to a counter or an
-// insertion into a set. The guarantees are:
+// A command is a write that a quorum decides. A write is plain instead if its request asks for that, its changes need no
+// quorum, and none of its keys is guarded. A reset is a PUT, a DELETE or the acquisition of a lease. An update is an
+// addition to a counter or an insertion into a set. The guarantees are:
 //
 //  1. A session never reads older data than it has seen, directly or through the writes that it has read.
 //  2. An acknowledged write is not lost. Of concurrent writes the later timestamp wins, but counters and sets merge.
@@ -17,11 +16,13 @@
 //  8. A rejected request or a failed condition changes no key.
 //  9. A read with a quorum is strictly serializable with all commands.
 //  10. Each command raises the revision of its key, and all responses agree on the revision of a write.
+//  11. Once a command has changed a key based on its state, all writes of the key are commands, until it is deleted or
+//     expires. Only a replica that does not have that command yet can accept a plain write.
 //
 // A reset of a set removes the earlier insertions and keeps the later ones. A reset of a counter also discards later
-// plain additions that did not see it. An addition by a command can override a plain reset that it did not see, unless
-// the counter already had such an addition and a quorum was up. The response to a command must report that it was
-// committed. docs/store/guarantees.md lists all exceptions, and Exemptions those that the checks have to allow for.
+// plain additions that did not see it. An addition by a command can override a plain reset that it did not see. The
+// response to a command must report that it was committed. docs/store/guarantees.md lists all limits, and Exemptions
+// those that the checks have to allow for.
 //
 // A strong read, one with a quorum, is checked like any read, and must also see what a command would (guarantee 5). If
 // all calls are strong, the whole history must be strictly serializable. A strong page, and a snapshot that is not
@@ -38,6 +39,7 @@
 //	response.go    checks of single responses, and of responses with the same idempotency key
 //	visibility.go  the causal past of each request, and the writes that it must see
 //	explain.go     whether a value is consistent with those writes
+//	guard.go       the keys that only commands may write
 //	expiry.go      when values expire, and updates of counters and sets that do
 //	loss.go        commands that are retried after they were lost with their disks
 //	page.go        pages and directory listings

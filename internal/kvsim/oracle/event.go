@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 )
 
 // never is the time of something that does not happen. It is later than any time in a simulated run, and adding such a
@@ -35,11 +34,9 @@ type event struct {
 	lostAt    Time // see Call.LostAt; never if it cannot be lost
 	// mayRunAgain is set when the replay of the history passes lostAt, if a later attempt cannot be lost.
 	mayRunAgain bool
-	// actsAsCommand is true for a PUT or DELETE of a counter that needs no quorum, but that concurrent additions still
-	// may not override.
-	actsAsCommand bool
-	prior         bitset // the causal past of the session at the first attempt
-	past          bitset // prior, and what the response has shown
+
+	prior bitset // the causal past of the session at the first attempt
+	past  bitset // prior, and what the response has shown
 }
 
 // write is a change to one key that a request has made or may have made.
@@ -49,7 +46,7 @@ type write struct {
 	id    int    // unique among all writes
 	label string // the base or update by which values refer to it, or the element that it removes
 	// deletesAbsentKey marks a deletion that reports an absent key, but may count as a write: it is part of a
-	// transaction, or may have had an earlier copy. It can explain an absent key, but no reader is required to see it.
+	// transaction. It can explain an absent key, but no reader is required to see it.
 	deletesAbsentKey bool
 	expires          Time   // see Result.Expires
 	removed          bool   // see Result.Removed
@@ -103,7 +100,7 @@ func (a *historyChecker) groupCallsIntoEvents() {
 	for i := range a.Calls {
 		c := &a.Calls[i]
 		identity := ""
-		if c.ID != "" && c.IsCommand() {
+		if c.ID != "" {
 			identity = c.ID + "\n" + canonicalChanges(c.Changes)
 		}
 		e := commands[identity]
@@ -140,11 +137,7 @@ func (a *historyChecker) initEvent(e *event) {
 	e.lostAt = a.earliestLoss(e, c)
 	e.prior = newBitset(len(a.events))
 	e.past = newBitset(len(a.events))
-	if first := a.FirstAttempt(c); c.Replayed && (first.NoQuorum || c.NoQuorum) { // one of the attempts has w=1
-		e.command = false
-		e.invoked = first.Invoked
-	}
-	if c.Commit == Committed && len(c.Changes) == 1 && c.Changes[0].isUpdate() { // the store found that the key expires
+	if c.Changes != nil && c.Commit == Committed { // even if it asked to be plain, since a key may be guarded or expire
 		e.command = true
 	}
 	e.setTimesFromResponse(c)
@@ -170,7 +163,7 @@ func (a *historyChecker) initEvent(e *event) {
 		}
 		needless := change.Action == Delete && result != nil && !result.Existed
 		onlyReads := change.Action == Verify || change.Action == Touch && result != nil && !result.Existed
-		if e.status != Rejected && !onlyReads && (!needless || len(c.Changes) > 1 || c.mayHaveEarlierCopy()) {
+		if e.status != Rejected && !onlyReads && (!needless || len(c.Changes) > 1) {
 			w := &write{event: e, Change: change, id: a.total, label: identifyingLabel(change), deletesAbsentKey: needless}
 			w.revision = c.Imported
 			if result != nil {
@@ -273,23 +266,7 @@ func (a *historyChecker) isOlder(first, second *write) bool {
 		return false
 	}
 	isEarlier := first.knownAt+a.maxClockError(first.knownAt) < second.invoked-a.maxClockError(second.invoked)
-	if a.mayHaveNewerCopy(first) {
-		return isEarlier
-	}
 	// A transaction that observed a write on one key need not have seen that write on its other keys.
 	saw := len(a.Calls[second.result].Changes) == 1 && second.past.has(first.index)
 	return saw || second.mustObserve(first.event) || isEarlier
-}
-
-// mayHaveNewerCopy reports whether a coordinator has repeated the plain write w as a command while a clock was wrong.
-// The first copy may then have the higher timestamp, although the response covers only the second (§23).
-func (a *historyChecker) mayHaveNewerCopy(w *write) bool {
-	c := &a.Calls[w.result]
-	return c.mayHaveEarlierCopy() && !c.Replayed && max(a.maxClockError(c.Invoked), a.maxClockError(c.Returned)) > time.Millisecond
-}
-
-// mayHaveEarlierCopy reports whether c is a plain write that a coordinator may have repeated as a command. The response
-// then describes only that command, or replays its record.
-func (c *Call) mayHaveEarlierCopy() bool {
-	return c.NoQuorum && c.ID != "" && c.Commit == Committed
 }

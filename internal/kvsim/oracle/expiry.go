@@ -138,7 +138,7 @@ func (r *valueCheck) checkLifetime(base *write) *Violation {
 // value without seeing w.
 func (r *valueCheck) mayBeOverwrittenByUpdate(w *write) bool {
 	survivesIfLater := w.Action != Add && w.Action != Remove
-	return !w.command && !w.actsAsCommand && slices.ContainsFunc(r.writes[r.key], func(u *write) bool {
+	return !w.command && slices.ContainsFunc(r.writes[r.key], func(u *write) bool {
 		return u != w && r.isExpiringUpdate(u) && u.invoked < r.call.Returned && !r.isOlder(u, r.base) &&
 			!u.mustObserve(w.event) && !w.mustObserve(u.event) && !(survivesIfLater && r.isOlder(u, w))
 	})

@@ -98,7 +98,7 @@ func (r *valueCheck) describeWriteOlderThan(reset *write) string {
 // mayBeOverriddenByAddition reports whether reset, a PUT or DELETE of a counter that needed no quorum, may have been
 // overridden by an addition that went through a quorum and did not see it.
 func (r *valueCheck) mayBeOverriddenByAddition(reset *write) bool {
-	return reset != r.base && !reset.command && !reset.actsAsCommand && slices.ContainsFunc(r.updates, func(add *write) bool {
+	return reset != r.base && !reset.command && slices.ContainsFunc(r.updates, func(add *write) bool {
 		return add.Action == Add && add.command && !add.mustObserve(reset.event) && !r.isOlder(add, reset)
 	})
 }

@@ -14,6 +14,8 @@ type History struct {
 	ClockErrors []ClockError
 	// AwaitsImports is true if the cluster serves no request before it has imported its backup.
 	AwaitsImports bool
+	// GuardsFrom is the time from which commands guard their keys. It is zero unless the cluster is being upgraded.
+	GuardsFrom Time
 }
 
 // ClockError is a period in which the wall clock of a node was wrong by up to Amount, in either direction.
@@ -35,9 +37,8 @@ type Call struct {
 	Changes  []Change // the changes to apply atomically; nil for a read
 	ID       string   // the idempotency key, or ""
 	Stream   string   // the stream of the idempotency key, or ""; a call with a higher number releases the key
-	NoQuorum bool     // w=1: the write is plain even if it has an idempotency key
-	Majority bool     // w=majority or w=all
-	// RequireQuorum makes the write a command, regardless of its changes.
+	Majority bool     // w=majority or w=all, or a write without options that the response does not mark as unconfirmed
+	// RequireQuorum makes the write a command, regardless of its changes. Without it, the call asks for a plain write.
 	RequireQuorum bool
 	// Strong makes a read of given keys strictly serializable with the commands and with the other such reads.
 	Strong bool
@@ -195,9 +196,9 @@ func NeedsQuorum(changes []Change) bool {
 	})
 }
 
-// IsCommand reports whether the call is a command: a write that a quorum of replicas must accept.
+// IsCommand reports whether the call is a command, a write that a quorum must accept, even if its keys are not guarded.
 func (c *Call) IsCommand() bool {
-	return c.RequireQuorum || NeedsQuorum(c.Changes) || c.ID != "" && !c.NoQuorum
+	return c.RequireQuorum || NeedsQuorum(c.Changes) || c.ID != ""
 }
 
 // AllKeys returns the keys that the call reads or writes.

@@ -81,11 +81,10 @@ func (a *historyChecker) isMerged(key string) bool {
 	return !a.isExact(key) && slices.ContainsFunc(a.writes[key], func(w *write) bool { return w.isUpdate() && w.Action != Touch })
 }
 
-// mayHaveCopies reports whether w may have been executed again, with another revision: after a loss, or because a
-// coordinator has repeated a plain write.
+// mayHaveCopies reports whether w may have been executed again, with another revision, after a loss.
 func (a *historyChecker) mayHaveCopies(w *write) bool {
 	c := &a.Calls[w.result]
-	return c.ID != "" && (w.lostAt != never || c.NoQuorum)
+	return c.ID != "" && w.lostAt != never
 }
 
 // mayBeLastWriteOf reports whether the key can have the value v right after w, or after w has expired.

@@ -47,20 +47,6 @@ func (a *historyChecker) recordInvocation(call int, sessions map[int]bitset) {
 		e.prior.intersect(sessions[c.Session])
 		e.past.intersect(e.prior)
 	}
-	if len(e.writes) == 1 && e.status == OK && c.QuorumUp && !c.Replayed && a.resetsCounterWithQuorumAddition(e.writes[0]) {
-		e.actsAsCommand, e.durableAt = true, e.knownAt
-	}
-}
-
-// resetsCounterWithQuorumAddition reports whether w is a PUT or DELETE that needs no quorum, and that certainly
-// replaces a counter which includes an addition decided by a quorum.
-func (a *historyChecker) resetsCounterWithQuorumAddition(w *write) bool {
-	others := a.writes[w.Key]
-	return w.replacesWholeValue() && !w.command && slices.ContainsFunc(others, func(add *write) bool {
-		return add.Action == Add && add.command && w.prior.has(add.index) && !slices.ContainsFunc(others, func(reset *write) bool {
-			return (reset.replacesWholeValue() || a.mayBeGone(reset, w.knownAt)) && reset != w && reset.invoked < w.knownAt && !a.isOlder(reset, add)
-		})
-	})
 }
 
 // checkObservedValues checks the values in the response to e. It adds the writes that produced them to e.past, the set

@@ -179,7 +179,7 @@ func (c *client) encodeWrite(next *call, request *shell.Request, ttl int, idempo
 		request.Op, request.Key, request.Value, request.TTL = op, c.keys.names[next.keys[0]], change.Value, change.TTL
 		return
 	}
-	write := wire.Write{RequireQuorum: true}
+	var write wire.Write
 	if idempotent {
 		write.ID = strconv.Itoa(int(request.ID))
 	}

@@ -18,7 +18,19 @@ const (
 	minBackoff    = 50 * netsim.Millisecond // between two attempts
 	maxBackoff    = 400 * netsim.Millisecond
 	maxWriteDelay = 2 * netsim.Second // a write that is in transit for longer is rejected, as in package client
+	leaveTimeout  = 200 * netsim.Millisecond
 )
+
+// Cluster provides the information that real clients get from discovery and from refused connections, and the core of
+// a service run.
+type Cluster interface {
+	// DeadlineTime returns the time that a node offers for deadlines, or zero.
+	DeadlineTime(node int) int64
+	// IsRunning reports whether a node accepts connections.
+	IsRunning(node int) bool
+	// MayStayBroken reports whether a node is outside the core of a service run, whose faults have not ended.
+	MayStayBroken(node int) bool
+}
 
 // Log records the calls of all clients of a run.
 type Log struct {
@@ -70,7 +82,6 @@ type Attempt struct {
 	At        netsim.Time
 	Request   *shell.Request
 	Response  *shell.Response // nil if there was none
-	FellBack  bool            // after this response, a client with the default setting did without a quorum
 }
 
 // Client sends the operations of one client, one at a time. It implements netsim.Node.
@@ -108,15 +119,8 @@ type task struct {
 	timeout   netsim.Time // of one attempt
 	backoff   netsim.Time // before the next attempt
 
-	id           string      // the idempotency key of the next attempt
-	idExpires    netsim.Time // when retries with it stop
-	maybeApplied bool
-	search       *quorumSearch // nil unless the task has the default setting, and still insists on a quorum
-}
-
-// hasOptionalID reports whether the task has a random idempotency key on which nothing depends yet.
-func (t *task) hasOptionalID() bool {
-	return t.ID == AutoID && t.id != "" && !t.Quorum && t.search == nil && !t.maybeApplied
+	id        string      // the idempotency key, or ""
+	idExpires netsim.Time // when retries with it stop
 }
 
 // NewClient returns the client with the given index, which runs its operations of plan.
@@ -187,9 +191,8 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 		Keys:             t.Keys,
 		Changes:          t.Changes,
 		ID:               t.id,
-		NoQuorum:         t.Concern == "1",
 		Majority:         t.Concern == "majority" || t.Concern == "all",
-		RequireQuorum:    t.Quorum && t.Changes != nil,
+		RequireQuorum:    t.Changes != nil && !t.isPlain(),
 		Strong:           t.Quorum && t.Kind == Read,
 		Final:            c.plan[t.operation].At >= c.log.Phases.Settled,
 		Delimiter:        t.Delimiter,
@@ -198,20 +201,11 @@ func (c *Client) sendNext(now netsim.Clock, out *netsim.Outbox[shell.Packet]) {
 	if t.Stream && t.id != "" {
 		call.Stream = t.id[:strings.LastIndexByte(t.id, '.')]
 	}
-	// As in package client, a plain write with a random idempotency key needs no quorum until it has to be retried.
-	if t.hasOptionalID() && (t.Concern == "" || t.Concern == "local") && isPlainReset(t.Changes) {
-		call.NoQuorum = true
-	} else if t.Concern == "local" && t.id != "" {
-		call.RequireQuorum = true
-	}
 	c.log.requests++
 	write := c.identityAt(t)
 	write.Deadline = c.nextDeadline(t, now.Mono)
 	c.pending = encode(&call, &t.Request, write)
 	c.wake = min(t.deadline, now.Mono+t.timeout)
-	if t.search != nil && t.search.lastResort >= 0 {
-		c.wake = min(c.wake, now.Mono+briefAttempt)
-	}
 	c.pending.ID = c.log.requests
 	c.pending.Tokens = c.token
 	if t.Changes != nil {
@@ -316,9 +310,6 @@ func (c *Client) beginTask(operation int, now netsim.Time) *task {
 		t.id = wire.GeneratedIDPrefix + t.name
 		t.idExpires = now + c.log.BriefWindow/2
 	}
-	if t.Default {
-		t.search = c.newQuorumSearch(t.allKeys())
-	}
 	if c.resume != nil {
 		c.resume()
 	}
@@ -357,12 +348,6 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	call := &c.log.Calls[c.call]
 	call.Returned = now.Duration()
 	c.log.Attempts[c.call].Response = response
-	if t.search != nil && c.continueSearch(t, response) {
-		if t.Changes != nil {
-			call.Status = oracle.Rejected
-		}
-		return
-	}
 	if response != nil && t.Kind == Wait {
 		decodeWait(response, &t.Request, call)
 	} else if response != nil {
@@ -373,15 +358,9 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 	case call.Status.Definite():
 		c.token = string(response.Token)
 		c.seen.Remember(call)
-		c.completeOnStream(t, call)
+		c.completeOnStream(t)
 	case call.Status == oracle.Unknown:
-		t.maybeApplied = true
 		retry = t.Changes == nil || t.id != ""
-	case response.Status == wire.StatusNoMajority && t.hasOptionalID() && !oracle.NeedsQuorum(t.Changes):
-		t.id = ""
-		if c.wake < t.deadline { // only the idempotency key needed a quorum, so resend without it
-			return
-		}
 	}
 	if !retry || t.Once || now+t.backoff >= t.deadline || t.id != "" && now+t.backoff >= t.idExpires {
 		c.task = nil
@@ -398,17 +377,17 @@ func (c *Client) finishAttempt(now netsim.Time, response *shell.Response) {
 }
 
 // completeOnStream records that t has a definite result, if it is a call on a stream.
-func (c *Client) completeOnStream(t *task, call *oracle.Call) {
+func (c *Client) completeOnStream(t *task) {
 	if !t.Stream || t.Kind != Write {
 		return
 	}
-	switch isCommand := call.IsCommand() && c.log.FirstAttempt(call).IsCommand(); {
+	switch {
 	case t.Shared:
 		c.log.shared.completed++
 	case t.allowance != 0:
-		c.completeOnProcess(t, isCommand)
+		c.completeOnProcess(t)
 	default:
-		c.stream.complete(t, isCommand)
+		c.stream.complete(t)
 	}
 }
 
@@ -417,7 +396,7 @@ func (t *task) leaveQueue(now netsim.Time) *task {
 	leave := *t
 	leave.leaves = true
 	leave.Once = true
-	leave.deadline = now + briefAttempt
+	leave.deadline = now + leaveTimeout
 	return &leave
 }
 

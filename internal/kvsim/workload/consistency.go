@@ -9,7 +9,7 @@ type Consistency string
 // The values of Consistency.
 const (
 	Strong      Consistency = "strong" // every call is strong
-	AllSettings Consistency = "all"    // clients and calls are strong, default or available
+	AllSettings Consistency = "all"    // clients and calls are strong or available
 )
 
 // A setting gives a request the options that the real clients send under one consistency setting.
@@ -22,28 +22,30 @@ func strongSetting(r *Request) {
 	r.Quorum = r.Kind == Read || r.Kind == List || r.Kind == Write
 }
 
-func defaultSetting(r *Request) {
-	r.Default = r.canFallBack()
-}
-
 func availableSetting(r *Request) {
-	if r.ID == AutoID && !r.Quorum && !oracle.NeedsQuorum(r.Changes) && !isPlainReset(r.Changes) {
-		r.ID, r.Stream = "", false
+	if r.ID != AutoID || r.Quorum || oracle.NeedsQuorum(r.Changes) {
+		return
+	}
+	r.ID, r.Stream = "", false
+	r.Plain = r.Concern != ""
+	if !r.Plain {
+		r.Concern = "1"
 	}
 }
 
 // applySettings gives each client a consistency setting, which some of its calls override.
 func (g *generator) applySettings() {
-	all := []setting{strongSetting, defaultSetting, availableSetting}
+	all := []setting{strongSetting, availableSetting}
 	settings := all[:1]
 	if g.Consistency == AllSettings {
-		settings = pick(g, all, all, all[:2])
+		settings = all
 	}
 	generatesKeys := g.drawPercentage(50, 100, 100) // the other calls have no options, as with curl
 	for client := range Clients {
 		own, planned := pick(g, settings...), g.plan[client]
 		for i := range planned {
 			r := planned[i].Request.(Request)
+			r.Plain = false
 			if r.Concern == "1" {
 				r.Concern = ""
 			}

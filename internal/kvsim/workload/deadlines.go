@@ -120,9 +120,9 @@ func (c *Client) nextDeadline(t *task, now netsim.Time) int64 {
 }
 
 // completeOnProcess records that t, the last call of the current process, has a definite result.
-func (c *Client) completeOnProcess(t *task, isCommand bool) {
+func (c *Client) completeOnProcess(t *task) {
 	c.process.busy = false
-	if isCommand && t.id != "" {
+	if t.id != "" {
 		c.completed = append(c.completed, t)
 	}
 }

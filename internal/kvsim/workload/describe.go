@@ -35,7 +35,7 @@ func describeRequest(call *oracle.Call, a *Attempt) string {
 	if call.ID != "" {
 		text += ", id=" + call.ID
 	}
-	if call.NoQuorum && a.Request.Copies == core.CopiesOne {
+	if call.Changes != nil && !call.IsCommand() && a.Request.Copies == core.CopiesOne {
 		text += ", w=1"
 	}
 	if call.RequireQuorum || a.Request.Quorum {
@@ -56,14 +56,15 @@ func describeResponse(call *oracle.Call, a *Attempt, withRevisions bool) string 
 	switch {
 	case a.Response == nil:
 		return "timed out"
-	case a.Response.NoQuorum && call.Status == oracle.Unknown:
-		return "ignored, because the node has no quorum"
 	case call.Status == oracle.Rejected:
 		return fmt.Sprintf("rejected (%s)", cmp.Or(a.Response.Reason, a.Response.Status.String()))
 	}
 	words := []string{call.Status.String()}
 	if call.Commit == oracle.Committed {
 		words = append(words, "committed")
+	}
+	if a.Response.Unconfirmed {
+		words = append(words, "not confirmed")
 	}
 	if call.Replayed {
 		words = append(words, "replayed")

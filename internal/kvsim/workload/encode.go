@@ -46,14 +46,16 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 		r.Key = call.Keys[0]
 	default:
 		write.ID = call.ID
-		write.Alone = call.NoQuorum
-		write.RequireQuorum = call.RequireQuorum
+		write.Alone = !call.RequireQuorum
 		for i := range call.Changes {
 			write.Changes = append(write.Changes, encodeChange(&call.Changes[i]))
 		}
 		c := &write.Changes[0]
 		hasOptions := c.Lease != 0 || c.KeepTTL || oracle.UsesRevisions(call.Changes)
-		switch single := call.ID == "" && !call.RequireQuorum && len(write.Changes) == 1 && !hasOptions; {
+		if planned.Concern == "" && planned.isPlain() {
+			r.Copies = core.CopiesDefault
+		}
+		switch single := planned.ID == "" && !planned.Quorum && len(write.Changes) == 1 && !hasOptions; {
 		case single && c.Action == wire.Put:
 			r.Op = wire.OpPut
 			r.Key = c.Key
@@ -139,6 +141,10 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 		call.Results = []oracle.Result{resultOf(call.Keys[0], r.Status, r.Value, revisionOf(r))}
 	case op != wire.OpChange:
 		call.Results = []oracle.Result{resultOf(call.Changes[0].Key, r.Status, r.Value, revisionOf(r))}
+		call.Majority = call.Majority || request.Copies == core.CopiesDefault && !r.Unconfirmed
+		if r.Status != wire.StatusNotFound && r.Status != wire.StatusUnmet {
+			call.Commit = commitOf(r.Committed)
+		}
 		if r.Status == wire.StatusUnconfirmed { // the response does not say whether the key existed
 			call.Results[0].Existed = call.Changes[0].If != oracle.IfAbsent
 			if c := &call.Changes[0]; c.Action == oracle.Delete && c.If == oracle.Always { // it may have found nothing to delete
@@ -152,10 +158,7 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 			panic(fmt.Errorf("decoding the response to %s: %w", call.Name, err))
 		}
 		call.Replayed = outcome.Repeated
-		call.Commit = oracle.NotCommitted
-		if outcome.Committed {
-			call.Commit = oracle.Committed
-		}
+		call.Commit = commitOf(outcome.Committed)
 		for i, e := range outcome.Effects {
 			if e.Failed() {
 				i = outcome.Failed
@@ -176,6 +179,13 @@ func decode(r *shell.Response, request *shell.Request, call *oracle.Call, start 
 			call.Results = append(call.Results, result)
 		}
 	}
+}
+
+func commitOf(committed bool) oracle.Commit {
+	if committed {
+		return oracle.Committed
+	}
+	return oracle.NotCommitted
 }
 
 // revisionOf returns the revision in the response to a GET, PUT or DELETE, or zero.

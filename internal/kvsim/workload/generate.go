@@ -305,7 +305,6 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	for i, key := range keys {
 		r.Changes = append(r.Changes, g.drawChange(key, name, i > 0))
 	}
-	r.Quorum = len(keys) > 1 && !oracle.NeedsQuorum(r.Changes) && g.Below(3) == 0
 	if g.Chance(g.concerns) {
 		r.Concern = pick(g, "majority", "majority", "all")
 		if g.Local && g.Below(3) == 0 {
@@ -314,8 +313,9 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	}
 	if g.Chance(g.ids) {
 		r.ID = pick(g, AutoID, name)
-	} else if r.Concern == "" && !r.Quorum && !oracle.NeedsQuorum(r.Changes) && g.Below(2) == 0 {
-		r.Concern = "1"
+	} else if r.mayBePlain() && g.Below(3) > 0 {
+		r.Plain = r.Concern != ""
+		r.Concern = cmp.Or(r.Concern, "1")
 	}
 	if r.ID == "" && len(g.plan[o.Client]) == 3 && o.At != g.Probe { // early, because it has no effect
 		r.Garbled = true

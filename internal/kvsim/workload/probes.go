@@ -42,7 +42,7 @@ func (s Shape) mayDelay(other, o *lab.Operation) bool {
 		return false
 	}
 	holdsLocks := s.Distant && theirs.isAtomic() && other.At >= s.Probe && other.Client != o.Client
-	isIndependent := theirs.Aside && theirs.ID != "" && (theirs.ID != AutoID || theirs.Quorum)
+	isIndependent := theirs.Aside && theirs.ID != ""
 	return holdsLocks || own.isAtomic() && theirs.Kind == Write && !isIndependent
 }
 
@@ -133,13 +133,12 @@ func (g *generator) isolate(o *lab.Operation) {
 	r := o.Request.(Request)
 	r.Fresh = false
 	r.Aside = true
+	r.Plain = false
 	if r.Kind == Write && r.Concern != "majority" {
 		r.Concern = ""
 	}
-	hasReservedKeys := len(g.keys) < len(Keys())
-	if r.Kind == Write && (r.ID == "" || hasReservedKeys) {
+	if r.Kind == Write && r.ID == "" {
 		r.ID = AutoID
-		r.Quorum = hasReservedKeys
 	}
 	o.Request = r
 }

@@ -10,7 +10,6 @@
 //	consistency.go  the options of clients with a consistency setting
 //	client.go       sending them, with timeouts and retries
 //	last_seen.go    completing changes from the values that a client has seen
-//	fallback.go     the search for a quorum under the default setting
 //	stream.go       generated idempotency keys that release their predecessors
 //	deadlines.go    streams with an end, their release, and late copies
 //	listing.go      the ranges of listings
@@ -53,7 +52,7 @@ const (
 	Reshard  Kind = "reshard"  // changes the number of shards
 )
 
-// AutoID stands for a random idempotency key that the client adds, and drops if it must.
+// AutoID stands for a random idempotency key that the client adds to a command.
 const AutoID = "auto"
 
 // Request is a planned operation. It implements lab.Request.
@@ -67,7 +66,7 @@ type Request struct {
 	ID         string // the idempotency key: "", AutoID, or one that the application chose
 	Concern    string // the write concern: "", "1", "local", "majority" or "all"
 	Quorum     bool   // a write requires a quorum even if its changes need none; a read or listing is strong
-	Default    bool   // do without a quorum only if no node has one
+	Plain      bool   // quorum=false: with a Concern, a counter, set or transaction is plain, as it is with "1"
 	Stream     bool   // AutoID: take the key from a stream; Resend: repeat an older call of the stream
 	Shared     bool   // Stream: use the stream that all clients share, as copies of one process do
 	Reversed   bool   // Resend: list the changes in reverse order; List: descending order
@@ -108,7 +107,7 @@ func (r Request) Text() (request, flags string) {
 	options = appendIf(options, r.ID != "", "id="+r.ID)
 	options = appendIf(options, r.Concern != "", "w="+r.Concern)
 	options = appendIf(options, r.Quorum, "quorum")
-	options = appendIf(options, r.Default, "default")
+	options = appendIf(options, r.Plain, "plain")
 	options = appendIf(options, r.Stream, "stream")
 	options = appendIf(options, r.Shared, "shared")
 	options = appendIf(options, r.After != "", "after="+r.After)
@@ -174,7 +173,7 @@ func (r Request) Simpler() []lab.Request {
 	try(3, len(r.Changes) > 1, func(r *Request) { r.Changes = r.Changes[1:] })
 	try(4, len(r.Changes) > 1, func(r *Request) { r.Changes = r.Changes[:len(r.Changes)-1] })
 	try(5, r.Quorum, func(r *Request) { r.Quorum = false })
-	try(6, r.Default, func(r *Request) { r.Default = false })
+	try(6, r.Plain, func(r *Request) { r.Plain = false })
 	try(7, r.Stream, func(r *Request) { r.Stream, r.Shared = false, false })
 	return simpler
 }
@@ -221,10 +220,10 @@ func Parse(words, flags []string) (r Request, err error) {
 			if r.Limit, err = strconv.Atoi(value); err != nil || r.Limit < 1 {
 				return r, fmt.Errorf("limit must be a positive whole number, got %q", value)
 			}
-		case flag == "quorum":
+		case flag == "quorum", flag == "default":
 			r.Quorum = true
-		case flag == "default":
-			r.Default = true
+		case flag == "plain":
+			r.Plain = true
 		case flag == "stream":
 			r.Stream = true
 		case flag == "shared":
@@ -240,7 +239,7 @@ func Parse(words, flags []string) (r Request, err error) {
 		case flag == "garbled":
 			r.Garbled = true
 		default:
-			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, default, stream, "+
+			return r, fmt.Errorf("unknown option %q (known: id=NAME, id=auto, w=1, w=local, w=majority, w=all, quorum, plain, stream, "+
 				"shared, after=KEY, end=KEY, limit=N, prefix=TEXT, delimiter=TEXT, reversed, fresh, aside, once, garbled)", flag)
 		}
 	}
@@ -318,17 +317,20 @@ func (r *Request) validate() error {
 		return errors.New("the option stream needs id=auto")
 	case r.Shared && (!r.Stream || r.Kind != Write):
 		return errors.New("the option shared needs a write with the option stream")
-	case r.Default && !r.canFallBack():
-		return errors.New("the option default needs a read of one key or a write with id=auto, and excludes quorum and w=local")
-	case r.Concern == "1" && (oracle.NeedsQuorum(r.Changes) || r.Quorum || r.ID != ""):
-		return errors.New("w=1 cannot be combined with an idempotency key, the option quorum or changes that need a quorum")
+	case r.Plain && r.Concern == "":
+		return errors.New("the option plain needs the option w")
+	case (r.Concern == "1" || r.Plain) && !r.mayBePlain():
+		return errors.New("w=1 and plain cannot be combined with an idempotency key, the option quorum or changes that need a quorum")
 	}
 	return nil
 }
 
-// canFallBack reports whether the default setting applies to the request.
-func (r *Request) canFallBack() bool {
-	return !r.Quorum && (len(r.Keys) == 1 || r.ID == AutoID && r.Concern != "local")
+// mayBePlain reports whether a write has nothing that makes it a command, whatever its client asks for.
+func (r *Request) mayBePlain() bool { return r.ID == "" && !r.Quorum && !oracle.NeedsQuorum(r.Changes) }
+
+// isPlain reports whether a write runs without a quorum, unless one of its keys is guarded.
+func (r *Request) isPlain() bool {
+	return r.mayBePlain() && (r.Concern == "1" || r.Plain || isPlainReset(r.Changes))
 }
 
 // allKeys returns the keys that the request names.

@@ -26,8 +26,9 @@ func (s *stream) next(client int) string {
 }
 
 // complete records that the last call has a definite result.
-func (s *stream) complete(t *task, isCommand bool) {
-	if s.busy = false; isCommand && t.id != "" {
+func (s *stream) complete(t *task) {
+	s.busy = false
+	if t.id != "" {
 		s.last, s.older = t, s.last
 	}
 }

@@ -69,8 +69,8 @@ var _ = define(harness.SessionsRules, harness.Rule{
 
 var _ = define(harness.SessionsRules, harness.Rule{
 	Name: "write.has_the_copies_it_wants", Spec: 7, Scenario: "confirming", At: harness.AtReply, NeedsHonestDisk: true,
-	Description: "A write with w= is on that many disks when it is acknowledged. So is the earlier deletion that " +
-		"such a DELETE finds.",
+	Description: "A write with w= is on that many disks when it is acknowledged, and one without options on most owners' unless it is " +
+		"unconfirmed. So is the earlier deletion that such a DELETE finds.",
 	Check: func(r *harness.Run, o *harness.Observation) error {
 		request, response := o.Call.Request, o.Response
 		deletedBefore := response.Status == wire.StatusNotFound && !request.If.Asked && !o.Call.TombstoneDropped && !r.IsExpiredResponse(response)
@@ -78,14 +78,20 @@ var _ = define(harness.SessionsRules, harness.Rule{
 			return nil
 		}
 		w, c := r.Known.LookupWrite(response.Dot), o.Server.Machine.Configuration()
-		if w == nil || c == nil {
+		if w == nil || c == nil || response.Unconfirmed {
 			return nil
+		}
+		if request.Copies == core.CopiesDefault && (response.Committed || c.Log(response.Dot.Replica) != nil) {
+			return nil // shard_log.is_safe checks commits
 		}
 		if r.Known.IsDeclaredLost(response.Dot, w) && c.Assignment(response.Dot.Replica) == nil && r.Impact.Wipes+r.World.Killed().Len() < 2 && len(c.Ended) < 2 &&
 			!anyServerHas(r, w, func(s *harness.Server) bool { return s != nil }) {
 			return fmt.Errorf("%s was acknowledged as replicated, but was lost with the node that wrote it", r.NameOf(o.Call))
 		}
 		replicas := c.Shard(c.Layout.Owner(w.Slot)).Members
+		if request.Copies == core.CopiesDefault {
+			replicas = c.Shard(c.Layout.Owner(w.Slot)).Serving
+		}
 		if request.Copies == core.CopiesLocal {
 			isRemote := func(i int) bool { return c.Members[i].Location.Region != o.Server.Settings.Location.Region }
 			if local := slices.DeleteFunc(slices.Clone(replicas), isRemote); len(local) > 0 {
