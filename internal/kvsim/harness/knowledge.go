@@ -109,7 +109,10 @@ type Knowledge struct {
 	Replied map[causal.Dot]bool
 	// Posted holds the keys that a POST or a strong read has named. A plain request for one of them may wait for a
 	// command or a lock, or go through the shard log.
-	Posted  map[string]bool
+	Posted map[string]bool
+	// Conditional holds the keys of conditional PUTs and DELETEs. A plain write of one of them may go through the shard log.
+	Conditional map[string]bool
+
 	Revived map[string]netsim.Time // when an import first restored a deleted key; see resurrectsKey
 
 	// lastHeartbeat caches each server's last delivered heartbeat. The same heartbeat goes to all peers, and need
@@ -158,6 +161,7 @@ func (g *Knowledge) reset(servers, keys int) {
 	g.Collected = resetLists(g.Collected, keys)
 	g.Revived = nil
 	g.Posted = nil
+	g.Conditional = nil
 	g.Replied = nil
 	g.lifeShown = Resize(g.lifeShown, servers)
 	g.lastHeartbeat = Resize(g.lastHeartbeat, servers)

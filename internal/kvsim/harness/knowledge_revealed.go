@@ -76,8 +76,11 @@ func (g *Knowledge) observeMessage(from int, m *wire.Message) {
 	}
 }
 
-// recordPostedKeys adds the keys of a request to g.Posted, if it is a POST or a strong read.
+// recordPostedKeys adds the keys of a request to g.Posted, if it is a POST or a strong read, or to g.Conditional.
 func (g *Knowledge) recordPostedKeys(request *shell.Request) {
+	if request.If.Asked {
+		SetMapEntry(&g.Conditional, request.Key, true)
+	}
 	if request.Op == wire.OpChange {
 		write, _ := wire.ReadWrite(request.Value) // encoded by a simulated client, so valid
 		for i := range write.Changes {

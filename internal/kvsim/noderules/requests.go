@@ -49,7 +49,8 @@ var _ = define(harness.RequestsRules, harness.Rule{
 		full = full || forwardsForLowDisk(s, request)
 		writes := request.Op.Writes() && (full || justResumed || s.Waits.Now < s.Waits.First+s.Settings.HeartbeatInterval)
 		mayMeetIntent := r.Known.Posted[request.Key] && (request.Op != wire.OpGet || len(need.Vector) > 0)
-		if c == nil || s.Stopping.Asked || !request.Op.AppliesToKey() || mayMeetIntent ||
+		mayBeGuarded := r.Known.Conditional[request.Key] && request.Op.Writes()
+		if c == nil || s.Stopping.Asked || !request.Op.AppliesToKey() || mayMeetIntent || mayBeGuarded ||
 			request.If.Asked || request.Quorum || request.Copies != core.CopiesOne || writes || need.Epoch > c.Epoch {
 			return nil
 		}

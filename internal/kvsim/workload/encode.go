@@ -55,7 +55,7 @@ func encode(call *oracle.Call, planned *Request, write wire.Write) *shell.Reques
 		if planned.Concern == "" && planned.isPlain() {
 			r.Copies = core.CopiesDefault
 		}
-		switch single := planned.ID == "" && !planned.Quorum && len(write.Changes) == 1 && !hasOptions; {
+		switch single := planned.Kind == Write && planned.ID == "" && !planned.Quorum && len(write.Changes) == 1 && !hasOptions; {
 		case single && c.Action == wire.Put:
 			r.Op = wire.OpPut
 			r.Key = c.Key

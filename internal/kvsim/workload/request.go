@@ -326,7 +326,9 @@ func (r *Request) validate() error {
 }
 
 // mayBePlain reports whether a write has nothing that makes it a command, whatever its client asks for.
-func (r *Request) mayBePlain() bool { return r.ID == "" && !r.Quorum && !oracle.NeedsQuorum(r.Changes) }
+func (r *Request) mayBePlain() bool {
+	return r.Kind == Write && r.ID == "" && !r.Quorum && !oracle.NeedsQuorum(r.Changes)
+}
 
 // isPlain reports whether a write runs without a quorum, unless one of its keys is guarded.
 func (r *Request) isPlain() bool {

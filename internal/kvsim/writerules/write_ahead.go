@@ -149,7 +149,7 @@ func checkReplyWaitsForSync(s *harness.Server, r *harness.Run, after core.Positi
 // wasMarkedAtDecision reports whether an earlier step marked a forwarded command as executed, and the reply
 // waits for that record.
 func wasMarkedAtDecision(s *harness.Server, r *harness.Run, after core.Position, f harness.ForwardID) bool {
-	if way := r.Forwards[f]; !way.Decided && !r.Known.Posted[way.Key] {
+	if way := r.Forwards[f]; !way.Decided && !r.Known.Posted[way.Key] && !r.Known.Conditional[way.Key] {
 		return false
 	}
 	from := codec.AppendFixed64([]byte{harness.RecordExecuted}, uint64(f.Life))
