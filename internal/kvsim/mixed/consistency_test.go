@@ -48,35 +48,31 @@ func TestStrongScenario(t *testing.T) {
 
 func TestClientsLeaveAnIsolatedNode(t *testing.T) {
 	r := replay(t, "at 2s for 18s isolate n1 from n2,n3", `
-		at 10s A-0 n1 write n0 put 10000000000000 within 4s id=auto default
-		at 11s B-0 n1 read n0 within 4s default
+		at 10s A-0 n1 write n0 put 10000000000000 within 4s id=auto quorum
+		at 11s B-0 n1 read n0 within 4s quorum
 		at 11s C-0 n1 read n0 within 1s
 		at 11s D-0 n1 read n0 within 1s quorum once`)
 	wantTrace(t, &r, map[string]string{"A-0": "ok, committed", "B-0": "-> ok, n0 = 1", "C-0": "ok, no quorum, n0 is absent", "D-0": "rejected"})
 }
 
-func TestDefaultWithoutQuorum(t *testing.T) {
-	r := replay(t, "at 2s for 18s crash n2,n3", `
-		at 10s A-0 n1 write n0 put 10000000000000 within 1s id=auto default
-		at 10s B-0 n1 write n1 add 1 within 1s id=auto default
-		at 10s C-0 n1 write n2 add 1 max=5 within 1s id=auto default once
-		at 11s D-0 n1 read n0 within 1s default`)
-	wantTrace(t, &r, map[string]string{"A-0": "w=1, no token -> ok", "B-0": "add 1, no token -> ok", "C-0": "rejected", "D-0": "ok, no quorum, n0 = 1"})
-}
-
-// TestNeedlessFallback checks that a default write may be plain, unless it is a probe.
-func TestNeedlessFallback(t *testing.T) {
-	for faults, allowed := range map[string]bool{
-		"at 2s for 22s isolate n1 from n2,n3":                         false,
-		"at 2s for 22s isolate n1 from n2,n3\nat 14s for 1s crash n2": true,
-	} {
-		s, c := threeNodes(t, faults, "at 17s A-0 n2 write n0 add 1 within 4s id=auto default aside")
-		r, _ := s.simulate(&c, lab.Options{})
-		r.log.Attempts[0].FellBack = true
-		if v := r.checkFallbacks(); (v == nil) != allowed {
-			t.Errorf("%q: got %+v, want allowed = %t", faults, v, allowed)
-		}
-	}
+func TestWritesWithoutQuorum(t *testing.T) {
+	r := replay(t, "at 4s for 16s crash n2,n3", `
+		at 2s A-0 n1 write s0 insert "A-0" within 1s
+		at 2s A-1 n1 write n2 put 10000000000000 within 1s
+		at 10s A-2 n1 write n0 put 10000000000000 within 1s
+		at 10s B-0 n1 write n1 add 1 within 1s w=1
+		at 10s C-0 n1 write n1 add 3 within 1s once
+		at 10s D-0 n1 write s0 delete within 1s w=1 once
+		at 11s E-0 n1 write n1 delete within 1s id=auto once`)
+	wantTrace(t, &r, map[string]string{
+		"A-0": "-> ok, committed",
+		"A-1": "-> ok, n2 was absent",
+		"A-2": "-> ok, not confirmed",
+		"B-0": "w=1, no token -> ok",
+		"C-0": "rejected",
+		"D-0": "rejected (The key is guarded",
+		"E-0": "rejected",
+	})
 }
 
 func TestStreamsTouchesAndRanges(t *testing.T) {
@@ -93,9 +89,9 @@ func TestStreamsTouchesAndRanges(t *testing.T) {
 
 func TestConsistencyParameter(t *testing.T) {
 	s, err := Scenario{ID: "mixed", Nodes: 6, Shards: 2}.WithParameters([]string{"consistency=all"})
-	isDefault := func(o lab.Operation) bool { return o.Request.(workload.Request).Default }
-	if err != nil || s.ID != "mixed+consistency=all" || !slices.ContainsFunc(s.Draw(1).Operations, isDefault) {
-		t.Errorf("got %v, %v, want a scenario with default calls", s, err)
+	isAvailable := func(o lab.Operation) bool { return o.Request.(workload.Request).Concern == "1" }
+	if err != nil || s.ID != "mixed+consistency=all" || !slices.ContainsFunc(s.Draw(1).Operations, isAvailable) {
+		t.Errorf("got %v, %v, want a scenario with available calls", s, err)
 	}
 	if _, err := s.WithParameters([]string{"consistency=weak"}); err == nil {
 		t.Error("consistency=weak is accepted")

@@ -104,7 +104,6 @@ func (c call) with(options ...func(c *Call)) call {
 
 func final(c *Call)    { c.Final = true }
 func majority(c *Call) { c.Majority = true }
-func noQuorum(c *Call) { c.NoQuorum = true }
 func replayed(c *Call) { c.Replayed = true }
 func barrier(c *Call)  { c.Barrier = true }
 func torn(c *Call)     { c.Torn = true }
@@ -139,16 +138,6 @@ type testCase struct {
 	rule    Rule
 }
 
-// futileDeletion returns a deletion with an idempotency key that finds no key.
-func futileDeletion(session int) call {
-	return send(session, Change{Key: "k", Action: Delete}).id("x").creates()
-}
-
-// absentAfterFutileDeletion returns a history in which a session misses its own write after such a deletion.
-func absentAfterFutileDeletion(options ...func(*Call)) *History {
-	return history(send(0, put("k", put1)), futileDeletion(1).with(options...), read(0, "k", ""))
-}
-
 func readCases() []testCase {
 	return []testCase{
 		{name: "another session may read an old value", history: history(send(0, put("k", put1)), read(1, "k", ""))},
@@ -158,14 +147,8 @@ func readCases() []testCase {
 			history: history(send(0, put("a", put1)), read(1, "a", put1), send(1, put("b", put1)), read(2, "b", put1), read(2, "a", ""))},
 		{name: "a deletion explains an absent key", history: history(send(0, put("k", put1)), send(1, Change{Key: "k", Action: Delete}), read(0, "k", ""))},
 		{name: "an earlier deletion does not", history: history(send(1, Change{Key: "k", Action: Delete}), send(0, put("k", put1)), read(0, "k", "")), rule: ruleStale},
-		{name: "the first copy of a repeated deletion explains an absent key", history: absentAfterFutileDeletion(noQuorum, committed)},
-		{name: "also if the second copy is replayed", history: absentAfterFutileDeletion(noQuorum, committed, replayed)},
-		{name: "a plain deletion that found nothing does not", history: absentAfterFutileDeletion(noQuorum, notCommitted), rule: ruleStale},
-		{name: "nor does such a command", history: absentAfterFutileDeletion(committed), rule: ruleStale},
-		{name: "a repeated deletion need not have had a first copy", history: history(send(0, put("k", put1)),
-			futileDeletion(1).with(noQuorum, committed), read(2, "k", put1).with(final))},
-		{name: "its first copy cannot delete a later write", rule: ruleStale,
-			history: history(futileDeletion(1).with(noQuorum, committed), send(0, put("k", put1)), read(0, "k", ""))},
+		{name: "nor does a deletion that found nothing", rule: ruleStale,
+			history: history(send(0, put("k", put1)), send(1, Change{Key: "k", Action: Delete}).creates(), read(0, "k", ""))},
 		{name: "a value from the future", history: history(read(0, "k", put1), send(0, put("k", put1))), rule: ruleWritten},
 		{name: "a rejected write is visible", history: history(send(0, put("k", put1)).ends(Rejected), read(1, "k", put1)), rule: ruleRejected},
 		{name: "an unknown write may be visible", history: history(send(0, put("k", put1)).ends(Unknown), read(0, "k", ""), read(0, "k", put1))},
@@ -262,10 +245,6 @@ func commandCases() []testCase {
 		{name: "a command misses a plain transaction", history: history(send(0, put("a", put1), put("b", put1)), send(1, swap("a", put1, put2)).failsOn(""))},
 		{name: "a command misses a transaction that required a quorum", rule: ruleStale,
 			history: history(send(0, put("a", put1), put("b", put1)).creates().with(requireQuorum), send(1, swap("a", put1, put2)).failsOn(""))},
-		{name: "a retry replays an attempt with w=1", history: history(
-			send(0, put("k", put1)).id("x").with(noQuorum).ends(Unknown), send(0, put("k", put1)).id("x").with(replayed, notCommitted))},
-		{name: "an attempt with w=1 replays a command", history: history(send(0, put("k", put1)).id("x").ends(Unknown), send(1, put("k", put2)).id("y"),
-			send(0, put("k", put1)).id("x").creates().with(noQuorum, replayed), read(0, "k", put2).with(final))},
 		{name: "a condition fails although it holds", history: history(setup, send(1, swap("a", put1, put2)).failsOn(put1)), rule: ruleResponse},
 		{name: "a bound is exceeded", history: history(send(0, Change{Key: "k", Action: Add, Value: "9", Max: 3}).gives(add3)), rule: ruleResponse},
 		{name: "a lease after another has expired", history: history(acquire(0, "a", 1), acquire(1, "b", 2).at(4, 5))},
@@ -281,8 +260,8 @@ func commandCases() []testCase {
 		{name: "a condition that reached no leader uses up its idempotency key", rule: ruleOnce, history: history(
 			send(0, conditional).id("x").ends(Rejected).with(func(c *Call) { c.Unlogged = true }), send(0, put("l", put1)).id("x").ends(Reused))},
 		{name: "an unused idempotency key is rejected", rule: ruleOnce, history: history(send(0, put("k", put1)).id("x").ends(Reused))},
-		{name: "a write with w=1 and its retry both take effect", history: history(
-			send(0, put("k", put1)).id("x").with(noQuorum).ends(Unknown), read(1, "k", put1), send(1, put("k", put2)), send(0, put("k", put1)).id("x"), read(1, "k", put1))},
+		{name: "a write and its retry both take effect", rule: ruleStale, history: history(
+			send(0, put("k", put1)).id("x").ends(Unknown), read(1, "k", put1), send(1, put("k", put2)), send(0, put("k", put1)).id("x"), read(1, "k", put1))},
 	}
 }
 
@@ -310,8 +289,8 @@ func anomalyCases() []testCase {
 			history: history(send(0, transfer...).id("x").gives(add1, add1), send(0, reversed...).id("x").ends(Reused))},
 		{name: "an earlier deletion wipes a set", rule: ruleUpdate,
 			history: history(send(0, Change{Key: "s", Action: Delete}), send(1, insert("s", "a")).id("x").creates().with(quorumUp), read(1, "s", ""))},
-		{name: "the reset of a busy counter is lost", rule: ruleStale, history: history(send(0, add("k", add1)).id("x").gives(add1).with(quorumUp),
-			send(0, put("k", put1)).at(2, 3).with(quorumUp), send(1, add("k", add2)).id("y").gives(add1+add2).at(2, 3).with(quorumUp), read(0, "k", add1+add2))},
+		{name: "the reset of a busy counter is lost", rule: ruleStale, history: history(send(0, add("k", add1)).id("x").gives(add1),
+			send(0, put("k", put1)).at(2, 3).with(committed), send(1, add("k", add2)).id("y").gives(add1+add2).at(2, 3), read(0, "k", add1+add2))},
 		{name: "a PUT ignores a transaction of its session", rule: ruleStale,
 			history: history(send(0, put("a", put1), put("b", put1)), send(0, put("a", put2)).creates())},
 		{name: "a reordered transaction is applied twice", rule: ruleOnce,
@@ -327,7 +306,7 @@ func anomalyCases() []testCase {
 func TestCheck(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, c := range slices.Concat(readCases(), durabilityCases(), updateCases(), commandCases(), expiryCases(), anomalyCases(),
-		strongCases(), streamCases(), touchCases(), revisionCases(), previousCases(), directoryCases()) {
+		strongCases(), streamCases(), touchCases(), revisionCases(), previousCases(), directoryCases(), guardCases()) {
 		got := Violation{}
 		if v := Check(c.history); v != nil {
 			got = *v

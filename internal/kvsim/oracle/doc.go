@@ -7,10 +7,10 @@
 // addition to a counter or an insertion into a set. The guarantees are:
 //
 //  1. A session never reads older data than it has seen, directly or through the writes that it has read.
-//  2. An acknowledged write is not lost. Of concurrent writes the later timestamp wins, but counters and sets merge.
+//  2. A committed or confirmed write is not lost. Of concurrent writes the later one wins, but counters and sets merge.
 //  3. Commands are strictly serializable, and the fencing tokens of a lease increase.
 //  4. A command becomes visible only once it is committed.
-//  5. A command sees every plain write that its session has seen or that a majority has acknowledged.
+//  5. A command sees every plain write that its session has seen or that a majority has confirmed.
 //  6. A write with an idempotency key takes effect once.
 //  7. A reader sees all of a transaction or none of it.
 //  8. A rejected request or a failed condition changes no key.

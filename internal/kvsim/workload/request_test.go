@@ -64,16 +64,16 @@ func TestKeysGetEveryKindOfWrite(t *testing.T) {
 	}
 }
 
-// TestTransactionsOfValues checks that transactions which need no quorum are sent both with and without RequireQuorum.
+// TestTransactionsOfValues checks that transactions which need no quorum are sent both plain and as commands.
 func TestTransactionsOfValues(t *testing.T) {
 	seen := make(map[bool]bool)
 	for _, r := range generated(30) {
 		if len(r.Changes) > 1 && r.ID == "" && !oracle.NeedsQuorum(r.Changes) {
-			seen[r.Quorum] = true
+			seen[r.isPlain()] = true
 		}
 	}
 	if !seen[true] || !seen[false] {
-		t.Errorf("generated values of Quorum: %v, want both", seen)
+		t.Errorf("generated results of isPlain: %v, want both", seen)
 	}
 }
 
@@ -91,8 +91,8 @@ func TestParseErrors(t *testing.T) {
 		`write l0 acquire "a" ttl=99`:   "unexpected",
 		"write n0 delete if-absent|w=1": "w=1",
 		"write n0 delete|w=1 quorum":    "w=1",
-		"read n0 n1|default":            "one key",
-		"write n0 delete|default":       "id=auto",
+		"write n0 delete|plain":         "option w",
+		"write n0 delete|w=1 id=auto":   "w=1",
 		"write n0 delete|stream":        "id=auto",
 		"watch|quorum":                  "does not apply",
 		"write n0 delete|w=2":           "unknown option",
