@@ -302,9 +302,7 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	if g.Chance(g.transactions) {
 		keys = g.severalKeys(key)
 	}
-	for i, key := range keys {
-		r.Changes = append(r.Changes, g.drawChange(key, name, i > 0))
-	}
+	r.Changes = g.drawChanges(keys, name)
 	if g.Chance(g.concerns) {
 		r.Concern = pick(g, "majority", "majority", "all")
 		if g.Local && g.Below(3) == 0 {
@@ -339,6 +337,18 @@ func (g *generator) addOperation(o lab.Operation, key string, fresh bool) {
 	} else {
 		g.add(o, Request{Kind: Resend, ID: name, Reversed: g.reverses && len(keys) > 1, Fresh: fresh || g.Below(4) == 0})
 	}
+}
+
+// drawChanges returns a change of each key. Some transactions have only values and deletions, so that they can be plain.
+func (g *generator) drawChanges(keys []string, name string) (changes []oracle.Change) {
+	defer func(resets, conditions netsim.Ratio) { g.resets, g.conditions = resets, conditions }(g.resets, g.conditions)
+	if len(keys) > 1 && g.Below(4) == 0 {
+		g.resets, g.conditions = g.drawPercentage(100), g.drawPercentage(0)
+	}
+	for i, key := range keys {
+		changes = append(changes, g.drawChange(key, name, i > 0))
+	}
+	return changes
 }
 
 // severalKeys returns key and one or two others.
