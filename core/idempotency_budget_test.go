@@ -38,7 +38,7 @@ func TestBudgetOfRecords(t *testing.T) {
 		c.wantValues(keys, "4")
 		c.wantReplayed(wire.Write{ID: "deletion", Changes: changeEach(keys, wire.Change{Action: wire.Delete})}, false)
 		lease := wire.Change{Key: keys[0], Action: wire.Put, Value: []byte("1"), TTL: 60}
-		c.write(wire.Write{Changes: []wire.Change{lease}, RequireQuorum: true})
+		c.write(wire.Write{Changes: []wire.Change{lease}})
 		lease.If.Asked = true
 		c.wantReplayed(wire.Write{ID: "renewal", Changes: []wire.Change{lease}}, false)
 

@@ -106,29 +106,26 @@ func TestReleaseKeepsCallOfAnotherProcess(t *testing.T) {
 }
 
 func TestLateCopyAfterAllClocksGoBack(t *testing.T) {
-	for _, isPlain := range []bool{false, true} {
-		c := newCluster(t, 3, 1, nil)
-		c.advance(3 * time.Second)
-		w := endingStream{c, nil, c.deadlineIn(3 * time.Second)}.call(1)
-		w.Changes = putOnStream(1).Changes
-		w.Alone = isPlain
-		c.wantReplayed(w, false)
-		c.wantWriteStatus("n1", wire.Write{Changes: putOnStream(2).Changes}, wire.StatusAnswered)
-		c.advance(5 * time.Second)
-		c.wantNoRecords()
-		for _, name := range c.names {
-			c.crash(name)
-			c.nodes[name].skew = -time.Minute
-		}
-		for _, name := range c.names {
-			c.restart(name)
-		}
-		c.advance(5 * time.Second)
-		for _, name := range c.names {
-			c.wantWriteStatus(name, w, wire.StatusLate)
-		}
-		c.wantValues([]string{"k"}, "2")
+	c := newCluster(t, 3, 1, nil)
+	c.advance(3 * time.Second)
+	w := endingStream{c, nil, c.deadlineIn(3 * time.Second)}.call(1)
+	w.Changes = putOnStream(1).Changes
+	c.wantReplayed(w, false)
+	c.wantWriteStatus("n1", wire.Write{Changes: putOnStream(2).Changes}, wire.StatusAnswered)
+	c.advance(5 * time.Second)
+	c.wantNoRecords()
+	for _, name := range c.names {
+		c.crash(name)
+		c.nodes[name].skew = -time.Minute
 	}
+	for _, name := range c.names {
+		c.restart(name)
+	}
+	c.advance(5 * time.Second)
+	for _, name := range c.names {
+		c.wantWriteStatus(name, w, wire.StatusLate)
+	}
+	c.wantValues([]string{"k"}, "2")
 }
 
 func TestReleaseAfterReshard(t *testing.T) {

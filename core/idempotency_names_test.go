@@ -37,19 +37,6 @@ func TestRetryUnderAnotherName(t *testing.T) {
 	})
 }
 
-func TestRetryOfPlainWriteUnderAnotherName(t *testing.T) {
-	c := newCluster(t, 3, 1, nil)
-	c.advance(3 * time.Second)
-	for i, names := range [][2]string{{"", "ada"}, {"ada", ""}} {
-		w := wire.Write{ID: fmt.Sprint(i), Client: names[0], Credential: 1, Alone: true, Changes: []wire.Change{{Key: "k", Action: wire.Put, Value: []byte("1")}}}
-		c.wantReplayed(w, false)
-		w.Client = names[1]
-		c.wantReplayed(w, true)
-		w.Alone = false
-		c.wantReplayed(w, true)
-	}
-}
-
 // A name outlives every record that contains it, is written once in each window, and expires in the end.
 func TestNamesLastAsLongAsRecords(t *testing.T) {
 	const window = 20 * time.Second

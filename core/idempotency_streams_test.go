@@ -23,9 +23,9 @@ func addOnStream(n int, keys []string) wire.Write {
 	return wire.Write{ID: streamKey(n), Changes: changeEach(keys, wire.Change{Action: wire.Add, Amount: 1})}
 }
 
-// putOnStream returns call n of a stream, a plain write that sets the key k to n.
+// putOnStream returns call n of a stream, which sets the key k to n.
 func putOnStream(n int) wire.Write {
-	return wire.Write{ID: streamKey(n), Alone: true, Changes: []wire.Change{{Key: "k", Action: wire.Put, Value: []byte(strconv.Itoa(n))}}}
+	return wire.Write{ID: streamKey(n), Changes: []wire.Change{{Key: "k", Action: wire.Put, Value: []byte(strconv.Itoa(n))}}}
 }
 
 func (c *cluster) wantWriteStatus(node string, w wire.Write, want wire.Status) {
@@ -116,35 +116,6 @@ func TestStreamSpansReshard(t *testing.T) {
 		c.wantWriteStatus("n3", addOnStream(1, keys), wire.StatusReused)
 		c.wantValues(keys, "2")
 	})
-}
-
-// The calls of a stream may belong to different sessions, so a later call can have the earlier timestamp.
-func TestLaterCallWinsAgainstLaterTimestamp(t *testing.T) {
-	c := newCluster(t, 3, 1, nil)
-	c.advance(3 * time.Second)
-	c.nodes["n2"].skew = 200 * time.Millisecond
-	for n, node := range []string{"n2", "n3"} {
-		w := putOnStream(n + 1)
-		c.do(node, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &w)})
-	}
-	c.advance(time.Second)
-	retry := putOnStream(2)
-	retry.Alone = false
-	c.wantReplayed(retry, true)
-	c.wantWriteStatus("n3", putOnStream(1), wire.StatusReused)
-}
-
-// The record of a plain write replaces an earlier command's record, so it must last as long.
-func TestPlainCallKeepsStreamForWholeWindow(t *testing.T) {
-	c := newCluster(t, 3, 1, nil)
-	c.advance(3 * time.Second)
-	c.wantReplayed(addOnStream(1, []string{"k"}), false)
-	c.wantReplayed(putOnStream(2), false)
-	for _, n := range c.nodes {
-		n.skew += 2 * time.Minute
-	}
-	c.advance(3 * time.Second)
-	c.wantWriteStatus("n1", addOnStream(1, []string{"k"}), wire.StatusReused)
 }
 
 // Release 0.5.0 recorded a call on a stream like any other write, and a retry must still find that record.

@@ -160,16 +160,10 @@ func TestRetrySpansUpgrade(t *testing.T) {
 	)
 	c.advance(3 * time.Second)
 	c.wantWriteStatus("n1", transaction, wire.StatusNoMajority)
-	early := put("own")
-	early.Alone = true
-	c.wantReplayed(early, true)
-	early = put("during")
-	early.Alone = true
-	c.wantReplayed(early, false)
 	clear(c.cut)
 	c.advance(10 * time.Second)
 	c.wantUpgraded(true)
-	for _, w := range []wire.Write{put("own"), put("inline"), put("during"), transaction} {
+	for _, w := range []wire.Write{put("own"), put("inline"), transaction} {
 		c.wantReplayed(w, true)
 	}
 }

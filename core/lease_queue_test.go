@@ -38,7 +38,7 @@ func newLeaseTest(t *testing.T, ttl uint32, nodes ...string) *leaseTest {
 
 func (l *leaseTest) send(node string, change wire.Change) core.RequestID {
 	change.Key = "lock"
-	id := l.do(node, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &wire.Write{RequireQuorum: true, Changes: []wire.Change{change}})})
+	id := l.do(node, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &wire.Write{Changes: []wire.Change{change}})})
 	l.settle()
 	return id
 }

@@ -170,7 +170,7 @@ func TestElectionsPreferTheLeaderRegion(t *testing.T) {
 		t.Helper()
 		c.advance(3 * time.Second)
 		for range 3 {
-			c.wantReplayed(wire.Write{RequireQuorum: true, Changes: []wire.Change{{Key: "n", Action: wire.Add, Amount: 1}}}, false)
+			c.wantReplayed(wire.Write{Changes: []wire.Change{{Key: "n", Action: wire.Add, Amount: 1}}}, false)
 		}
 		if log, _ := c.nodes[name].machine.LeadsLog(); log == 0 {
 			t.Errorf("%s is not the leader", name)

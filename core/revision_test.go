@@ -60,9 +60,6 @@ func TestRevisionsOfCommands(t *testing.T) {
 func TestRevisionOfWriteWithoutQuorum(t *testing.T) {
 	forEachShape(t, nil, func(c *cluster, keys []string) {
 		w := wire.Write{Alone: true, Changes: changeEach(keys, wire.Change{Action: wire.Put, Value: []byte("1")})}
-		if len(keys) == 1 {
-			w.ID = "replayed"
-		}
 		for range 2 {
 			_, outcome := c.write(w)
 			c.wantRevision(keys, outcome.Effects[0].Revision)
@@ -73,7 +70,7 @@ func TestRevisionOfWriteWithoutQuorum(t *testing.T) {
 func TestRevisionsRiseWithinOneEntry(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
 	c.advance(3 * time.Second)
-	w := wire.Write{RequireQuorum: true, Changes: []wire.Change{{Key: "a", Action: wire.Add, Amount: 1}}}
+	w := wire.Write{Changes: []wire.Change{{Key: "a", Action: wire.Add, Amount: 1}}}
 	first := c.request + 1
 	for range 5 {
 		c.do("n1", core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &w)})

@@ -212,7 +212,7 @@ func describeReply(b *wire.Reply) string {
 	switch {
 	case b.Expires > 0:
 		text += " until " + clockText(b.Expires)
-	case b.Count > 0:
+	case b.Count > 0 && b.Status == wire.StatusAnswered && len(b.Value) == 0:
 		text += " " + strconv.FormatUint(b.Count, 10)
 	}
 	return text

@@ -10,8 +10,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// put NODE KEY=VALUE as=LABEL [after=LABEL,…] [w=majority|all] [ttl=SECONDS] [if=VALUE|any|none|not:VALUE]: writes a
-// key.
+// put NODE KEY=VALUE as=LABEL [after=LABEL,…] [w=default|majority|all] [ttl=SECONDS] [if=VALUE|any|none|not:VALUE]:
+// writes a key. Without w, it waits for one replica.
 func (s *script) cmdPut(d directive) {
 	for _, arg := range d.data.CmdArgs {
 		if len(arg.Vals) > 0 && !slices.Contains([]string{"as", "after", "w", "ttl", "if"}, arg.Key) {
@@ -40,7 +40,7 @@ func (s *script) cmdRead(d directive) {
 	s.ask(d, core.Request{Op: wire.OpList, Quorum: true, Value: wire.AppendListing(nil, &q)})
 }
 
-// delete NODE KEY as=LABEL [after=LABEL,…] [if=VALUE|any|none|not:VALUE]: deletes a key.
+// delete NODE KEY as=LABEL [after=LABEL,…] [w=…] [if=VALUE|any|none|not:VALUE]: deletes a key.
 func (s *script) cmdDelete(d directive) {
 	s.ask(d, core.Request{Op: wire.OpDelete, Key: s.key(d.word(1)), Copies: d.copies(), If: d.condition()})
 }
@@ -57,9 +57,9 @@ func conditionOf(text string) (c core.Condition) {
 	return c
 }
 
-// copies parses w=majority or w=all.
+// copies parses w=default, w=majority or w=all.
 func (d directive) copies() core.WriteConcern {
-	return map[string]core.WriteConcern{"majority": core.CopiesMajority, "all": core.CopiesAll}[d.option("w")]
+	return map[string]core.WriteConcern{"default": core.CopiesDefault, "majority": core.CopiesMajority, "all": core.CopiesAll}[d.option("w")]
 }
 
 // count NODE SHARD: requests the number of keys in a shard.
@@ -113,6 +113,7 @@ func (s *script) ask(d directive, r core.Request) {
 	}
 	id := s.request + 1
 	s.ids[label], s.labels[id] = id, label
+	s.commands[id] = r.If.Asked || r.Op == wire.OpChange && !d.has("alone")
 	s.do(d.word(0), r)
 	s.settle()
 	if _, ok := s.replies[id]; !ok {

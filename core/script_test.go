@@ -86,6 +86,7 @@ type script struct {
 	ids            map[string]core.RequestID // by label
 	labels         map[core.RequestID]string
 	writes         map[core.RequestID]bool       // requests whose responses hold a wire.Outcome
+	commands       map[core.RequestID]bool       // writes whose clients have asked for a command
 	tokenOverrides map[string]string             // corrupted tokens and page tokens, by label
 	saved          map[string][]core.BackupEntry // backups, by label
 	ejected        map[string]*node              // stopped nodes, by the label of their disk
@@ -142,6 +143,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 func (s *script) reset(t testing.TB, count, shards int, adapt func(*core.Config)) {
 	s.ids, s.labels, s.tokenOverrides = map[string]core.RequestID{}, map[core.RequestID]string{}, map[string]string{}
 	s.writes = map[core.RequestID]bool{}
+	s.commands = map[core.RequestID]bool{}
 	s.transfers, s.ejected = map[view.IncarnationID][]uint64{}, map[string]*node{}
 	if s.saved == nil {
 		s.saved = map[string][]core.BackupEntry{}
@@ -188,11 +190,22 @@ func (s *script) probed(name string, p core.Probe) {
 }
 
 func (s *script) replied(_ string, r core.Response, token string) {
+	var text string
+	isCommitted := r.Committed
 	if s.writes[r.ID] {
-		s.print("%s: %s\n", s.labels[r.ID], describeOutcome(&r))
-		return
+		text = describeOutcome(&r)
+		outcome, _ := wire.ReadOutcome(r.Value)
+		isCommitted = outcome.Committed
+	} else {
+		text = s.describeAnswer(r, token)
 	}
-	s.print("%s: %s\n", s.labels[r.ID], s.describeAnswer(r, token))
+	switch {
+	case r.Unconfirmed:
+		text += ", not confirmed"
+	case isCommitted && !s.commands[r.ID]:
+		text += ", as a command"
+	}
+	s.print("%s: %s\n", s.labels[r.ID], text)
 }
 
 func (s *script) refused(name string, err error) { s.print("%s does not start: %v\n", name, err) }

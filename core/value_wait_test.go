@@ -92,7 +92,7 @@ func forEachReaderOfA(t *testing.T, nodes int, test func(c *cluster, leader *nod
 			test(c, leader, map[string]core.Request{
 				"get":         {Op: wire.OpGet, Key: "a"},
 				"quorum read": {Op: wire.OpGet, Key: "a", Quorum: true},
-				"plain write": changeRequest(wire.Write{Changes: []wire.Change{{Key: "a", Action: wire.Add, Amount: 1}}}),
+				"plain write": changeRequest(wire.Write{Alone: true, Changes: []wire.Change{{Key: "a", Action: wire.Add, Amount: 1}}}),
 				"command":     {Op: wire.OpDelete, Key: "a", If: ifDocument("a")},
 				"listing":     c.listRequest(wire.Listing{Values: true, Limit: 10}),
 				"watch":       c.listRequest(wire.Listing{Values: true, Since: &wire.ChangesSince{Wait: true}}),

@@ -44,7 +44,7 @@ func (c *rollbackTest) rollBack() {
 func (c *rollbackTest) remove(key string) { c.do("n1", core.Request{Op: wire.OpDelete, Key: key}) }
 
 func (c *rollbackTest) add(amount int64) {
-	write := wire.Write{Changes: []wire.Change{{Key: "sum", Action: wire.Add, Amount: amount}}}
+	write := wire.Write{Alone: true, Changes: []wire.Change{{Key: "sum", Action: wire.Add, Amount: amount}}}
 	c.do("n1", core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &write)})
 }
 

@@ -34,9 +34,9 @@ func (p path) allows(change *wire.Change) bool {
 	return (p.Mode != apply.Plain || !write.NeedsQuorum()) && (p.Kind != 0 || isBare)
 }
 
-// send runs a change on the path p.
+// send runs a change on the path p. Like a node, it runs a plain write of a guarded key as a command.
 func (r *replica) send(p path, change wire.Change) (response, *apply.Result) {
-	request := apply.Request{Mode: p.Mode, Key: key, Change: change, StaysPlain: true}
+	request := apply.Request{Mode: p.Mode, Key: key, Change: change}
 	if p.Kind != 0 {
 		request.Step = newStep(p.Kind, key, p.ID, change)
 	}
@@ -44,6 +44,10 @@ func (r *replica) send(p path, change wire.Change) (response, *apply.Result) {
 		request.Step.Attempt = r.newAttempt(request.Step, key, r.position+1)
 	}
 	result := r.run(request)
+	if result.Verdict == apply.NeedsQuorum {
+		request.Mode = apply.Command
+		result = r.run(request)
+	}
 	reply := &result.Reply
 	effect := wire.Effect{Status: reply.Status, Value: reply.Value, Expires: reply.Expires}
 	if p.Kind != 0 && reply.Value != nil {
@@ -162,7 +166,10 @@ func comparePaths(t *rapid.T, history []event) {
 		got, _ = r.send(p, change)
 		return got, r.get()
 	}
-	before := newReplica().play(history).get()
+	initial := newReplica().play(history)
+	before := initial.get()
+	current, _ := initial.store.Lookup(key)
+	isGuarded := before.Status == wire.StatusFound && current.IsGuarded()
 	paths := pathsFor(&change, id)
 	command, afterCommand := try(paths[0])
 	isUsed := id != "" && slices.ContainsFunc(history, func(e event) bool { return e.Path.ID == id })
@@ -171,7 +178,7 @@ func comparePaths(t *rapid.T, history []event) {
 			continue
 		}
 		want, wantAfter := command, afterCommand
-		if exception, ok := plainException(&change, memory, before, command); ok && p.Mode == apply.Plain {
+		if exception, ok := plainException(&change, memory, before, command); ok && p.Mode == apply.Plain && !isGuarded {
 			want, wantAfter = exception, before
 		}
 		got, after := try(p)
@@ -181,7 +188,7 @@ func comparePaths(t *rapid.T, history []event) {
 	}
 }
 
-// A retry in either mode gets the first response and writes nothing, whatever has happened to the key and the node since.
+// A retry gets the first response and writes nothing, whatever has happened to the key and the node since.
 func TestRetryGetsFirstResponse(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := newReplica().play(drawHistory(t, ids))

@@ -50,11 +50,15 @@ func (l *log) IsAwaited(key string) bool           { return key == l.awaited }
 func (l *log) IsHeld(key string) bool              { return key == l.held }
 func (l *log) CanDecide(*store.Version) bool       { return true }
 
-var oneShard = view.InitialConfiguration(view.BootstrapProposal{
-	ShardCount: 1,
-	MinRelease: release.Formats,
-	Founders:   []view.InitialMember{{Address: "n1", Life: 1}},
-})
+var oneShard = oneShardAt(release.Formats)
+
+func oneShardAt(minRelease release.Number) *view.Configuration {
+	return view.InitialConfiguration(view.BootstrapProposal{
+		ShardCount: 1,
+		MinRelease: minRelease,
+		Founders:   []view.InitialMember{{Address: "n1", Life: 1}},
+	})
+}
 
 func newReplica() *replica {
 	limits := apply.Limits{

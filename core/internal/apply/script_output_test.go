@@ -107,6 +107,8 @@ func formatVersion(v *store.Version) string {
 		return systemKeyNames[kind] + formatValue(nil, v.Expires())
 	case v.Deleted:
 		return v.Key + " deleted"
+	case v.IsGuarded():
+		return v.Key + formatValue(v.Value, v.Expires()) + ", guarded"
 	}
 	return v.Key + formatValue(v.Value, v.Expires())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -20,13 +21,13 @@ import (
 //
 //	write, transact, prepare, lock, commit  a step with the changes on the following lines; see parseChange
 //	decide, resolve, settle, finish         a later step of an attempt; with "abort" if it does not commit
-//	import at=SECONDS                       a change from a backup
+//	import at=SECONDS [guarded]             a change from a backup
 //	get KEY, read KEY...                    a quorum read
 //	node SETTING...                         replaces all settings of the node; see configure
 //	advance seconds=N [sweep]               lets time pass, and may remove what has expired
 //
-// A step may have the arguments plain, id=KEY, call=N and end=SECONDS (of a stream), client=NAME, attempt=N, waits,
-// waited and stays. The key "far" belongs to another shard. The output is the verdict, and then the new versions.
+// A step may have the arguments plain, id=KEY, call=N and end=SECONDS (of a stream), client=NAME, attempt=N, waits
+// and waited. The key "far" belongs to another shard. The output is the verdict, and then the new versions.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		s := &script{replica: newReplica(), proposals: map[int]*hidden.Decision{}}
@@ -63,7 +64,7 @@ var stepKinds = map[string]hidden.Kind{
 }
 
 func (s *script) do(d directive) string {
-	request := apply.Request{Mode: apply.Command, HasWaited: d.HasArg("waited"), StaysPlain: d.HasArg("stays")}
+	request := apply.Request{Mode: apply.Command, HasWaited: d.HasArg("waited")}
 	if d.HasArg("plain") {
 		request.Mode = apply.Plain
 	}
@@ -87,6 +88,7 @@ func (s *script) do(d directive) string {
 	case "import":
 		change := parseChange(d.t, d.Input)
 		request = apply.Request{Key: change.Key, Change: change, ImportTime: hlc.At(startMillis + 1000*int64(d.number("at")))}
+		request.ImportGuarded = d.HasArg("guarded")
 	case "write", "transact", "prepare", "lock", "commit":
 		request.Key, request.Step = s.firstStep(d)
 	case "decide", "resolve", "settle", "finish":
@@ -106,6 +108,10 @@ func (s *script) configure(d directive) {
 	s.input.Times.Unbounded = d.HasArg("unbounded")
 	s.input.Times.Unconfirmed = d.HasArg("unconfirmed")
 	s.input.Times.Start = hlc.At(s.millis + 1000*int64(d.number("ahead")))
+	s.input.Configuration = oneShard
+	if d.HasArg("before-guards") {
+		s.input.Configuration = oneShardAt(release.OldestPeer)
+	}
 	s.log.stalled = d.HasArg("stalled")
 	s.log.awaited = d.text("awaited")
 	s.log.held = d.text("held")

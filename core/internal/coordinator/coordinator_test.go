@@ -174,15 +174,35 @@ func TestDisconnectBeforeCommit(t *testing.T) {
 	n.expectResponse(wire.StatusUnsatisfied)
 }
 
-func TestPlainTransactionFallsBackToArbiter(t *testing.T) {
+func (n *node) deleteBothKeys(alone bool) {
+	w := wire.Write{Alone: alone, Changes: []wire.Change{{Key: n.home, Action: wire.Delete}, {Key: n.other, Action: wire.Delete}}}
+	n.start(coordinator.NewWrite(&n.config, n.in.Now, w, causal.Context{}, coordinator.CopiesOne))
+}
+
+func TestTransactionFailsWithoutQuorum(t *testing.T) {
 	n := newNode(t)
-	n.write("", wire.Change{Key: n.home, Action: wire.Delete}, wire.Change{Key: n.other, Action: wire.Delete})
-	n.expect(hidden.Lock, hidden.Lock)
+	n.deleteBothKeys(false)
+	n.expect(hidden.Lock)
 	n.replyWith(wire.StatusNoMajority)
-	n.replyWith(wire.StatusNoMajority)
+	n.expect()
+	n.expectResponse(wire.StatusNoMajority)
+}
+
+func TestPlainTransactionStartsOverAtGuardedKey(t *testing.T) {
+	n := newNode(t)
+	n.deleteBothKeys(true)
 	if q := n.expect(hidden.Prepare, hidden.Prepare); q.Command || q.Step.Attempt.Arbiter != n.in.Arbiter {
-		t.Errorf("the second attempt has the arbiter %d", q.Step.Attempt.Arbiter)
+		t.Errorf("the first attempt has the arbiter %d", q.Step.Attempt.Arbiter)
 	}
+	n.grant()
+	n.replyWith(wire.StatusNoMajority)
+	if n.expect(hidden.Settle, hidden.Lock).Step.At != 0 {
+		t.Error("the plain attempt is written")
+	}
+	n.replyWith(wire.StatusDeleted)
+	n.replyWith(wire.StatusNoMajority)
+	n.expect()
+	n.expectResponse(wire.StatusNoMajority)
 }
 
 func TestRecoveryFollowsTheDecision(t *testing.T) {
