@@ -60,7 +60,7 @@ func (ad *adminHandler) handleRequest(r *Request) {
 	case wire.OpInvite:
 		req.operation = view.Invite{Address: r.Member}
 	case wire.OpRemove:
-		req.operation = view.Remove{Address: r.Member, Down: ad.downIncarnations()}
+		req.operation = view.Remove{Address: r.Member} // see prepareRemoval
 	case wire.OpAddMember:
 		req.operation = view.AddMember{Address: r.Member, Shard: r.Shard, Down: ad.downIncarnations()}
 	case wire.OpReshard:
@@ -128,7 +128,7 @@ func (ad *adminHandler) deadlineTimer() timer {
 }
 
 // proposeUntilDecided proposes the administrative request req to the Raft configuration log, and proposes it again
-// whenever a retry is due. It reports whether the configuration shows that req has been applied.
+// whenever a retry is due. It reports whether req is decided.
 func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {
 	own := &ad.configuration.Members[ad.self]
 	if req.proposed && own.LastRequest == req.number {
@@ -143,6 +143,9 @@ func (ad *adminHandler) proposeUntilDecided(req *adminRequest) bool {
 	if req.number == 0 && (ad.isWaitingForInvitedNode(req) || !ad.prepareOperation(req)) {
 		req.due = ad.mono + ad.config.HeartbeatInterval/4
 		return false
+	}
+	if req.decided { // declined without an entry
+		return true
 	}
 	if !req.proposed && req.number <= own.LastRequest { // no number yet, or one that was reused after the disk lost durable data
 		ad.counters.skipPast(own.LastRequest)

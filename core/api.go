@@ -62,10 +62,9 @@ type Config struct {
 
 	// KeepTombstones disables the garbage collection of tombstones. Setting it on one node affects the whole cluster.
 	KeepTombstones bool
-	// ReplaceAfter, if positive, is how long a member may be down before the cluster removes it, and gives its place to
-	// a member without a shard. The writes that only it had are lost. All members that are up need this setting, and the
-	// highest value applies. With a replica count, the member is removed only once a spare has taken over, or if an owner
-	// is short of space.
+	// ReplaceAfter, if positive, is how long a member may be down before a spare takes its place. The member is removed
+	// once the spare has taken over, or if an owner is short of space, and the writes that only it had are lost. All members
+	// that are up need this setting, and the highest value applies. It has no effect in a cluster without a replica count.
 	ReplaceAfter time.Duration
 	// HoldImports keeps the machine from importing a backup until it gets InputStartImports.
 	HoldImports bool

@@ -42,7 +42,7 @@
 //	config_apply.go      applying the configuration log, and adopting a new configuration
 //	join.go              joining, being deleted, starting a new incarnation
 //	missing_volume.go    when a node with an empty disk may replace a member
-//	stand_in.go          serving plain requests until it may, or the volume returns
+//	proxy.go             forwarding requests until it may, or the volume returns
 //	second_cluster.go    giving up a cluster that was bootstrapped by mistake
 //	quarantine.go        keeping data that must not be served
 //	shutdown.go          graceful shutdown (CanExit)

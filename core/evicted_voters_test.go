@@ -43,7 +43,7 @@ func TestOneOfThreeVotersIsEvictedOnlyWithASpare(t *testing.T) {
 	c.crash("n3")
 	c.advance(3 * replaceAfter)
 	c.wantMembers("n1", "n1:1 n2:1 n3:1")
-	c.wantProblem("n3 has been down for more than 10s, but cannot be removed: the cluster would have too few voters")
+	c.wantProblem("n3 has been down for more than 10s, but cannot be removed: shard 1 would have fewer than 3 replicas")
 	c.addSpare("n4")
 	c.advance(2 * replaceAfter)
 	c.wantMembers("n1", "n1:1 n2:1 n4:1")
@@ -54,9 +54,9 @@ func TestOneOfThreeVotersIsEvictedOnlyWithASpare(t *testing.T) {
 // The leader n1 begins to evict n3. Some of the Raft messages that follow arrive. Then another node loses its disk or
 // dies, and n3 returns intact.
 func TestLossDuringEviction(t *testing.T) {
-	for spares := range 3 {
+	for spares := 1; spares <= 2; spares++ {
 		for _, lost := range []string{"n1", "n2"} {
-			for delivered := 0; delivered <= 2+24*spares; delivered += max(1, spares) {
+			for delivered := 0; delivered <= 2+24*spares; delivered += spares {
 				for fault, inject := range map[string]func(*cluster, string){"wipe": (*cluster).wipe, "kill": (*cluster).crash} {
 					t.Run(fmt.Sprintf("%d spares/%s %s/%d messages", spares, fault, lost, delivered), func(t *testing.T) {
 						c := newReplacingCluster(t, 3, spares, nil)
@@ -86,16 +86,20 @@ func TestMemberRegainsItsVote(t *testing.T) {
 	}
 }
 
-// beginEviction advances time until n1 appends an entry, if it does so soon. It then delivers up to count Raft messages
-// between running nodes, and drops the rest.
+// beginEviction advances time until n1 appends a change of voters or an eviction. It then delivers up to count Raft
+// messages between running nodes, and drops the rest.
 func (c *cluster) beginEviction(count int) {
 	leader := c.nodes["n1"].machine
 	last := leader.LogStatus().Last
-	c.hooks.sent = func(*wire.Message) { c.held["*->* raft"] = leader.LogStatus().Last > last }
-	for end := c.now + replaceAfter; c.now < end && leader.LogStatus().Last == last; {
+	hasBegun := func() bool {
+		entry, _ := leader.LogEntry(leader.LogStatus().Last)
+		return leader.LogStatus().Last > last && (entry == nil || c.proposesEviction("n1"))
+	}
+	c.hooks.sent = func(*wire.Message) { c.held["*->* raft"] = c.held["*->* raft"] || hasBegun() }
+	for end := c.now + replaceAfter; c.now < end && !c.held["*->* raft"]; {
 		c.advance(100 * time.Millisecond)
 	}
-	if c.hooks.sent = nil; len(c.names) > 3 && leader.LogStatus().Last == last {
+	if c.hooks.sent = nil; !c.held["*->* raft"] {
 		c.t.Fatalf("n1 has not begun an eviction; the problems are %q", c.replacementProblems())
 	}
 	for end := c.now + 3*time.Second; count > 0 && c.now < end; c.settle() {
@@ -117,12 +121,16 @@ func (c *cluster) beginEviction(count int) {
 func TestMemberIsNotPromotedBehindItsEviction(t *testing.T) {
 	c := newReplacingCluster(t, 3, 0, nil)
 	c.cut["*->n4 raft"] = true
+	c.cut["*->n4 state"] = true
 	c.addSpare("n4")
 	c.advance(3 * time.Second)
+	c.setReplicaCount(4)
+	c.advance(5 * time.Second)
 	c.crash("n4")
-	c.advance(replaceAfter)
+	c.setReplicaCount(3)
+	c.advance(replaceAfter / 2)
 	c.beginEviction(0)
-	c.relays, c.cut = false, map[string]bool{"n2->n1 raft": true, "n3->n1 raft": true}
+	c.relays, c.cut = false, map[string]bool{"n2->n1 raft": true, "n3->n1 raft": true, "*->n4 state": true}
 	c.restart("n4")
 	c.advance(1500 * time.Millisecond)
 	if got, want := c.nodes["n4"].machine.LogStatus().Last, c.nodes["n1"].machine.LogStatus().Last; got != want || !c.proposesEviction("n1") {

@@ -25,15 +25,11 @@ func (ad *adminHandler) checkLiveness(req *adminRequest) (seen view.Observations
 	if ad.readOnly { // no response would count
 		return seen, true
 	}
-	if req.check == nil {
-		req.check = &livenessCheck{began: ad.nextSerial(), until: ad.mono + ad.config.SuspectAfter}
-	}
+	ad.beginLivenessCheck(req)
 	absent := ad.absentFrom(req.check)
 	mayHaveExited := func(i int) bool { return ad.detector.Up(i) && ad.peers[i].stopping }
 	if ad.mono < req.check.until && (len(absent) > 0 || slices.ContainsFunc(ad.others, mayHaveExited) || ad.awaitsLocationOfSpare()) {
-		for _, member := range absent {
-			ad.collector.sendDurabilityReport(member, true)
-		}
+		ad.requestResponses(req.check)
 		return seen, false
 	}
 	for _, member := range absent {
@@ -41,6 +37,19 @@ func (ad *adminHandler) checkLiveness(req *adminRequest) (seen view.Observations
 	}
 	slices.Sort(seen.Unavailable)
 	return seen, true
+}
+
+// beginLivenessCheck gives req a liveness check, unless it has one.
+func (ad *adminHandler) beginLivenessCheck(req *adminRequest) {
+	if req.check == nil {
+		req.check = &livenessCheck{began: ad.nextSerial(), until: ad.mono + ad.config.SuspectAfter}
+	}
+}
+
+func (ad *adminHandler) requestResponses(check *livenessCheck) {
+	for _, member := range ad.absentFrom(check) {
+		ad.collector.sendDurabilityReport(member, true)
+	}
 }
 
 // absentFrom returns the members that seem available, but have not responded to a liveness check.
@@ -61,16 +70,22 @@ func (ad *adminHandler) awaitsLocationOfSpare() bool {
 // markPresent records that a member has responded to the message with the given serial.
 func (ad *adminHandler) markPresent(member int, asked wire.Serial) {
 	life := ad.incarnationOf(member)
+	continues := false
 	for _, req := range ad.requests {
 		check := req.check
-		if check == nil || slices.Contains(check.present, life) {
+		if check == nil || req.number != 0 || slices.Contains(check.present, life) {
 			continue
 		}
 		if asked.Boot == ad.serial.Boot && asked.Counter > check.began.Counter {
 			check.present = append(check.present, life)
-			if len(ad.absentFrom(check)) == 0 {
+			isRemoval := req.op == wire.OpRemove && ad.configuration.ReplicaCount == 0
+			if len(ad.absentFrom(check)) == 0 || isRemoval && ad.refusalOfRemoval(req) == "" {
 				req.due = ad.mono
+				continues = continues || isRemoval
 			}
 		}
+	}
+	if continues {
+		ad.advanceRequests()
 	}
 }

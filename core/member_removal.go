@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sequitur-kv/sequitur/core/view"
@@ -21,6 +22,38 @@ func (req *adminRequest) removedAddress() string {
 		return ""
 	}
 	return req.change.Addresses[0]
+}
+
+// prepareRemoval is prepareOperation for a view.Remove. It waits until enough voters of the member's shard logs have
+// responded to a liveness check, and otherwise declines req without an entry. The log itself would do that only with
+// view.GuardedRemovals, and only for voters that are known to be down.
+func (ad *adminHandler) prepareRemoval(req *adminRequest) bool {
+	ad.beginLivenessCheck(req)
+	removal := view.Remove{Address: req.removedAddress(), Down: ad.downIncarnations()}
+	req.operation = removal
+	switch {
+	case ad.refusalOfRemoval(req) == "":
+	case ad.mono < req.check.until && removal.Refusal(ad.configuration, nil) == "":
+		ad.requestResponses(req.check)
+		return false
+	default:
+		req.decided = true
+		req.outcome = view.Outcome{Result: view.Unsafe}
+	}
+	return true
+}
+
+// refusalOfRemoval returns the reason to decline the view.Remove of req, given the responses to its liveness check, or "".
+func (ad *adminHandler) refusalOfRemoval(req *adminRequest) string {
+	absent := ad.absentFrom(req.check)
+	isMissing := func(i int) bool { return !ad.detector.Up(i) || slices.Contains(absent, i) }
+	return req.operation.(view.Remove).Refusal(ad.configuration, ad.incarnationsWhere(isMissing))
+}
+
+// isNeededByShardLog reports whether the other members that are up may lack a committed write of a member.
+func (ad *adminHandler) isNeededByShardLog(life view.IncarnationID) bool {
+	isUp := func(id view.IncarnationID) bool { return ad.detector.Up(ad.configuration.MemberOf(id)) }
+	return ad.configuration.LogAtRiskWithout(life, isUp) != nil
 }
 
 // removalStatus is operationStatus for wire.OpRemove.
@@ -62,7 +95,7 @@ func (ad *adminHandler) removeLeavingMembersBlockedByDownPeers() {
 	}
 	for i := range ad.configuration.Members {
 		leaver := &ad.configuration.Members[i]
-		if !leaver.Leaving || !leaver.Unseated {
+		if !leaver.Leaving || !leaver.Unseated || ad.isNeededByShardLog(leaver.Life) {
 			continue
 		}
 		down, addresses := ad.downMembersBlockingRemoval(leaver.Life)
@@ -108,7 +141,6 @@ func (ad *adminHandler) describeRemovalDelay(req *adminRequest) string {
 // to delete them. They may have failed just before the request, and will never hand over their data. It first waits for
 // ForwardTimeout, to protect writes that only they hold. It never gives up the commands of a shard log.
 func (ad *adminHandler) expelSilentLeavingMembers() {
-	isUp := func(id view.IncarnationID) bool { return ad.detector.Up(ad.configuration.MemberOf(id)) }
 	for _, req := range ad.requests {
 		removal, ok := req.operation.(view.Remove)
 		if !ok || !req.decided || ad.mono < req.due || ad.configuration.ReplicaCount > 0 { // the planner does this then
@@ -118,7 +150,7 @@ func (ad *adminHandler) expelSilentLeavingMembers() {
 		if at < 0 || ad.detector.Up(at) || ad.timeSinceHeardFrom(at) < ad.config.ForwardTimeout {
 			continue
 		}
-		if logNeeding(ad.configuration, ad.incarnationOf(at), isUp) != nil {
+		if ad.isNeededByShardLog(ad.incarnationOf(at)) {
 			continue
 		}
 		if !ad.raft.proposeEntry(view.Expel{Life: ad.incarnationOf(at)}) {

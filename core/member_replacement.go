@@ -50,7 +50,7 @@ func (r *memberReplacer) hear(sender view.IncarnationID) {
 // measureAbsences is called in each heartbeat interval. A pause of this node, or a time without a majority, is no
 // evidence about the others. If it counted, the first members to meet after an outage would evict the rest.
 func (r *memberReplacer) measureAbsences() {
-	if r.config.ReplaceAfter <= 0 {
+	if r.replaceAfter() == 0 {
 		return
 	}
 	r.trackMissedWrites()
@@ -137,7 +137,7 @@ func (r *memberReplacer) observe(overdue []view.IncarnationID) view.Observations
 		NonVoters:   r.incarnationsWhere(hasNoVote),
 		Essential:   r.incarnationsWhere(func(i int) bool { return isOverdue(i) && !r.raft.canLoseVoter(r.incarnationOf(i)) }),
 
-		ReplaceAfter: max(0, r.config.ReplaceAfter),
+		ReplaceAfter: r.replaceAfter(),
 	}
 }
 
@@ -149,9 +149,15 @@ func (r *memberReplacer) isShortOfSpace(member int) bool {
 	return r.detector.Up(member) && (r.monitor.IsShortOfMemory(member) || r.peers[member].diskFull || r.hasLowDisk(member))
 }
 
-// isEnabled reports whether this node lets the cluster change its members by itself.
-func (r *memberReplacer) isEnabled() bool {
-	return r.config.ReplaceAfter > 0 || r.configuration.ReplicaCount > 0
+// isEnabled reports whether the cluster changes its members by itself.
+func (r *memberReplacer) isEnabled() bool { return r.configuration.ReplicaCount > 0 }
+
+// replaceAfter returns Config.ReplaceAfter, or zero if that has no effect.
+func (r *memberReplacer) replaceAfter() time.Duration {
+	if !r.isEnabled() {
+		return 0
+	}
+	return max(0, r.config.ReplaceAfter)
 }
 
 // isInCharge reports whether this node proposes the planner's steps.
@@ -178,7 +184,7 @@ func (r *memberReplacer) pollIfNeeded() {
 	for _, member := range r.awaited() {
 		r.sendToMember(member, 0, &wire.Absences{Poll: r.poll.serial, Asked: true})
 	}
-	if r.configuration.ReplicaCount > 0 && len(r.poll.responded) == 1 { // no other member may be available
+	if len(r.poll.responded) == 1 { // no other member may be available
 		r.proposeIfAgreed()
 	}
 }
@@ -194,8 +200,8 @@ func (r *memberReplacer) awaited() []int {
 	})
 }
 
-// receiveAbsences handles a poll or a response. A node that is not enabled does not respond, and so prevents all
-// replacements. Neither does one whose location is not in the configuration yet, since it may be the chosen spare.
+// receiveAbsences handles a poll or a response. A node whose location is not in the configuration yet does not respond,
+// since it may be the chosen spare.
 func (r *memberReplacer) receiveAbsences(from int, epoch uint64, message *wire.Absences) {
 	switch sender := r.incarnationOf(from); {
 	case !r.isEnabled() || epoch != r.configuration.Epoch || !r.isLocationReported():
@@ -212,8 +218,8 @@ func (r *memberReplacer) narrowPoll(overdue []view.IncarnationID) {
 	r.poll.overdue = slices.DeleteFunc(r.poll.overdue, func(life view.IncarnationID) bool { return !slices.Contains(overdue, life) })
 }
 
-// proposeIfAgreed ends the poll once it is complete, and proposes the entry that its result allows. With a replica count,
-// steps that treat no member as overdue need only the responses of the available members.
+// proposeIfAgreed ends the poll once it is complete, and proposes the entry that its result allows. Steps that
+// treat no member as overdue need only the responses of the available members.
 func (r *memberReplacer) proposeIfAgreed() {
 	switch awaited := r.awaited(); {
 	case !r.isInCharge():
@@ -221,7 +227,7 @@ func (r *memberReplacer) proposeIfAgreed() {
 		r.poll.until = r.mono
 		r.narrowPoll(r.evictable()) // a member may have returned meanwhile
 		r.propose(r.plan(r.poll.overdue))
-	case r.configuration.ReplicaCount > 0 && !slices.ContainsFunc(awaited, r.canPeerAcceptWrites):
+	case !slices.ContainsFunc(awaited, r.canPeerAcceptWrites):
 		if next := r.plan(nil); next.Entry != nil {
 			r.poll.until = r.mono
 			r.propose(next)
@@ -239,12 +245,9 @@ func (r *memberReplacer) propose(next view.Decision) {
 		return
 	}
 	r.loggedIn = r.configuration.Epoch
-	switch step := next.Step; {
-	case r.configuration.ReplicaCount == 0:
-		r.log("assigning the spare %s to the shard of a member that has been down for too long", step.Member)
-	case step.Kind == view.StepLeave && !r.isMemberUpAt(step.Member):
+	if step := next.Step; step.Kind == view.StepLeave && !r.isMemberUpAt(step.Member) {
 		r.warn("removing %s without handover because it is down; writes that only it had are lost", step.Member)
-	default:
+	} else {
 		r.log("next step: %s", step)
 	}
 }

@@ -16,10 +16,14 @@ import (
 
 const replaceAfter = 10 * time.Second
 
-// newReplacingCluster returns a cluster with one shard of the first owners nodes, followed by spares. adapt may be nil.
+// newReplacingCluster returns a cluster with one shard of the first owners nodes, followed by spares. Its replica count is
+// owners. adapt may be nil.
 func newReplacingCluster(t *testing.T, owners, spares int, adapt func(*core.Config)) *cluster {
 	c := newCluster(t, owners+spares, 1, func(config *core.Config) {
-		if config.ReplaceAfter, config.View = replaceAfter, config.View[:owners]; !slices.Contains(config.View, config.Address) {
+		config.ReplaceAfter = replaceAfter
+		config.ReplicaCount = owners
+		config.View = config.View[:owners]
+		if !slices.Contains(config.View, config.Address) {
 			config.ShardCount = 0
 		}
 		if adapt != nil {
@@ -87,16 +91,30 @@ func TestDeadMemberIsReplaced(t *testing.T) {
 	}
 }
 
-func TestEvictedNodeFillsItsOwnVacancy(t *testing.T) {
-	c := newReplacingCluster(t, 4, 0, nil)
+func TestReplacementNeedsAReplicaCount(t *testing.T) {
+	c := newReplacingCluster(t, 4, 1, func(config *core.Config) { config.ReplicaCount = 0 })
 	c.crash("n3")
+	c.advance(3 * replaceAfter)
+	c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:1 n5:0")
+	c.wantProblem("n1 has --replace-after, but the cluster has no replica count")
+	c.setReplicaCount(4)
 	c.advance(2 * replaceAfter)
-	c.wantMembers("n1", "n1:1 n2:1 n4:1")
-	c.wantProblem("missing-replica: shard 1 has lost a member, and no suitable spare is up")
-	c.restart("n3")
-	c.advance(5 * time.Second)
-	c.wantMembers("n3", "n1:1 n2:1 n3:1 n4:1")
+	c.wantMembers("n1", "n1:1 n2:1 n4:1 n5:1")
 	c.wantProblem("")
+}
+
+func (c *cluster) setReplicaCount(count int) {
+	c.t.Helper()
+	c.wantResponse(c.reconfigure("n1", view.Change{Kind: view.ChangeReplicaCount, Count: count}), wire.StatusAnswered, "")
+}
+
+func TestShardWithoutQuorumKeepsItsMembers(t *testing.T) {
+	c := newReplacingCluster(t, 4, 2, nil)
+	c.crash("n1")
+	c.crash("n2")
+	c.advance(3 * replaceAfter)
+	c.wantMembers("n3", "n1:1 n2:1 n3:1 n4:1 n5:1 n6:1")
+	c.wantProblem("shard 1 has no quorum without it")
 }
 
 func TestShardOfTwoGetsTheSpareFirst(t *testing.T) {
@@ -105,7 +123,7 @@ func TestShardOfTwoGetsTheSpareFirst(t *testing.T) {
 	c.cut["*->* state"] = true
 	c.advance(3 * replaceAfter)
 	c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:0")
-	c.wantProblem("n2 has been down for more than 10s, but cannot be removed: shard 1 would have fewer than 2 replicas")
+	c.wantProblem("n2 has been down for more than 10s, but cannot be removed: a spare is still copying shard 1")
 	clear(c.cut)
 	c.advance(replaceAfter)
 	c.wantMembers("n1", "n1:1 n3:1 n4:0")
@@ -116,21 +134,20 @@ func TestSpareReportsItsZoneFirst(t *testing.T) {
 	c := newReplacingCluster(t, 3, 1, func(config *core.Config) {
 		config.Location.Zone = map[string]string{"n1": "a", "n2": "b", "n3": "c", "n4": "a"}[config.Address]
 	})
-	c.crash("n3")
-	c.advance(2 * replaceAfter)
-	c.wantMembers("n1", "n1:1 n2:1 n4:0")
 	c.do("n1", core.Request{Op: wire.OpRemove, Member: "n4"})
 	c.advance(5 * time.Second)
+	c.crash("n3")
+	c.advance(2 * replaceAfter)
 	c.cut["n4->* propose"], c.cut["n4->* raft"] = true, true // it joins, but cannot report its zone yet
 	c.wipe("n4")
 	c.advance(5 * time.Second)
 	if m := c.nodes["n1"].machine.Configuration().Members; m[len(m)-1].Location != (view.Location{}) {
 		t.Fatalf("the last member is %+v", m[len(m)-1])
 	}
-	c.wantMembers("n1", "n1:1 n2:1 n4:0")
+	c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:0")
 }
 
-// newImportingCluster returns three replicas and the spare n4, which has yet to import the key "saved".
+// newImportingCluster returns three owners, the learner n4 and the spare n5. The learner has yet to import the key "saved".
 func newImportingCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := newReplacingCluster(t, 3, 0, nil)
@@ -139,6 +156,11 @@ func newImportingCluster(t *testing.T) *cluster {
 	entry := core.BackupEntry{Key: "saved", Value: []byte("1"), Time: hlc.At(epochMillis)}
 	c.boot("n4", [][]core.Record{{core.ImportRecord(1, &entry)}, core.EndOfImportRecords(1)}, 2)
 	c.advance(5 * time.Second)
+	c.cut["*->n4 state"] = true
+	c.setReplicaCount(4)
+	c.advance(5 * time.Second)
+	c.addSpare("n5")
+	c.advance(5 * time.Second)
 	return c
 }
 
@@ -146,9 +168,9 @@ func newImportingCluster(t *testing.T) *cluster {
 func TestImportingMemberIsKept(t *testing.T) {
 	c := newImportingCluster(t)
 	c.crash("n4")
-	c.do("n1", core.Request{Op: wire.OpInvite, Member: "n5"}) // a new configuration must keep the state of the last heartbeat
+	c.do("n1", core.Request{Op: wire.OpInvite, Member: "n6"}) // a new configuration must keep the state of the last heartbeat
 	c.advance(3 * replaceAfter)
-	c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:0 n5:0")
+	c.wantMembers("n1", "n1:1 n2:1 n3:1 n4:1 n5:1 n6:0")
 	c.wantProblem("n4 has been down for more than 10s, but cannot be removed: it has yet to import a backup")
 
 	c.nodes["n4"].config.HoldImports = false
@@ -156,7 +178,7 @@ func TestImportingMemberIsKept(t *testing.T) {
 	c.advance(5 * time.Second)
 	c.crash("n4")
 	c.advance(2 * replaceAfter)
-	c.wantMembers("n1", "n1:1 n2:1 n3:1 n5:0")
+	c.wantMembers("n1", "n1:1 n2:1 n3:1 n5:1 n6:0")
 }
 
 // The others restart, and so forget that n4 has imports. Once it is evicted, they drop their tombstones.
@@ -165,7 +187,7 @@ func TestEvictedMemberResumesItsRestoreOnlyIfInvited(t *testing.T) {
 	c.put("n1", "saved", "2", "")
 	c.do("n1", core.Request{Op: wire.OpDelete, Key: "saved"})
 	c.crash("n4")
-	for _, name := range c.names[:3] {
+	for _, name := range []string{"n1", "n2", "n3", "n5"} {
 		c.restart(name)
 	}
 	c.advance(3 * replaceAfter)
@@ -177,7 +199,7 @@ func TestEvictedMemberResumesItsRestoreOnlyIfInvited(t *testing.T) {
 		if v := c.nodes["n1"].machine.Lookup("saved"); v != nil {
 			t.Fatalf("the deleted key has the value %q", v.Value)
 		}
-		c.wantMembers("n1", "n1:1 n2:1 n3:1")
+		c.wantMembers("n1", "n1:1 n2:1 n3:1 n5:1")
 	}
 	c.do("n1", core.Request{Op: wire.OpInvite, Member: "n4"})
 	c.advance(replaceAfter)
@@ -210,11 +232,11 @@ func TestMemberIsKept(t *testing.T) {
 		}
 	}
 	for _, test := range []struct {
-		name           string
-		owners, spares int
-		adapt          func(*core.Config)
-		fault          func(c *cluster, leader, other string)
-		problem        string
+		name    string
+		owners  int
+		adapt   func(*core.Config)
+		fault   func(c *cluster, leader, other string)
+		problem string
 	}{
 		{name: "the leader is deaf", fault: func(c *cluster, leader, _ string) { c.cut["*->"+leader] = true }},
 		{name: "a follower is deaf", fault: func(c *cluster, _, other string) { c.cut["*->"+other] = true }},
@@ -270,16 +292,12 @@ func TestMemberIsKept(t *testing.T) {
 			adapt: setAtN4(time.Minute),
 		},
 		{
-			name: "the cluster is not upgraded", problem: "has not been upgraded", fault: func(c *cluster, _, other string) { c.crash(other) },
+			name: "the cluster is not upgraded", fault: func(c *cluster, _, other string) { c.crash(other) },
 			adapt: func(config *core.Config) { config.MaxRelease = release.V050 },
 		},
-		{name: "its shard has no quorum", spares: 2, problem: "shard 1 has no quorum without it", fault: func(c *cluster, _, _ string) {
-			c.crash("n1")
-			c.crash("n2")
-		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := newReplacingCluster(t, max(4, test.owners), test.spares, test.adapt)
+			c := newReplacingCluster(t, max(4, test.owners), 1, test.adapt)
 			before, leader, other := c.nodes["n3"].machine.Configuration(), c.nodes["n3"].machine.Stats().Leader, "n1"
 			if leader == other {
 				other = "n2"
@@ -300,7 +318,7 @@ func TestMemberIsKept(t *testing.T) {
 
 // A response must not count in a later poll, since its sender may have heard from the member in between.
 func TestLateResponseToAPollIsIgnored(t *testing.T) {
-	c := newReplacingCluster(t, 4, 0, nil)
+	c := newReplacingCluster(t, 3, 1, nil)
 	leader := c.nodes["n1"].machine.Stats().Leader
 	followers := slices.DeleteFunc(slices.Clone(c.names), func(name string) bool { return name == leader })
 	c.relays, c.held[followers[0]+"->* absences"] = false, true
@@ -313,5 +331,5 @@ func TestLateResponseToAPollIsIgnored(t *testing.T) {
 	c.advance(3 * time.Second)
 	clear(c.held)
 	c.advance(replaceAfter)
-	c.wantMembers(leader, "n1:1 n2:1 n3:1 n4:1")
+	c.wantMembers(leader, "n1:1 n2:1 n3:1 n4:0")
 }

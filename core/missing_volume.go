@@ -35,53 +35,6 @@ func (e *nodeEnv) acceptLoss(incarnation view.IncarnationID) {
 	}
 }
 
-// logNeeding returns a shard log that may lose committed entries if voter ends, or nil. hasData reports whether another
-// member is known to have its disk. Half of the voters suffice, because they intersect every quorum.
-func logNeeding(c *view.Configuration, voter view.IncarnationID, hasData func(view.IncarnationID) bool) *view.ShardLog {
-	survives := func(id view.IncarnationID) bool { return id != voter && !c.HasEnded(id) && hasData(id) }
-	for i := range c.Logs {
-		log := &c.Logs[i]
-		if log.Dead || !slices.Contains(log.Voters, voter) {
-			continue
-		}
-		voters := len(log.Voters)
-		survivors := 0
-		for _, id := range log.Voters {
-			if survives(id) {
-				survivors++
-			} else if wasSealedWithout(c, log, id) {
-				voters--
-			}
-		}
-		if 2*survivors < voters && !isHandedOver(c, log, survives) {
-			return log
-		}
-	}
-	return nil
-}
-
-// wasSealedWithout reports whether a log is sealed, and voter had ended by the time it was closed. A quorum of the other
-// voters then holds all its entries.
-func wasSealedWithout(c *view.Configuration, log *view.ShardLog, voter view.IncarnationID) bool {
-	return log.Fixed && slices.ContainsFunc(c.AssignmentsOf(voter), func(a *view.Assignment) bool { return a.Dead && a.Round == log.Round })
-}
-
-// isHandedOver reports whether a log is sealed, and surviving members have reported its last entry for all its slots.
-func isHandedOver(c *view.Configuration, log *view.ShardLog, survives func(view.IncarnationID) bool) bool {
-	if !log.Fixed {
-		return false
-	}
-	missing := log.Slots
-	for _, report := range c.Reports {
-		for i := range report.Have {
-			if part := &report.Have[i]; survives(report.Life) && part.Vector.Get(log.Replica) >= log.Finals[0].Seq {
-				missing = missing.Minus(&part.Slots)
-			}
-		}
-	}
-	return missing.IsEmpty()
-}
-
 // replacementGate decides whether a joining node may replace the incarnation that its cluster has at its address.
 type replacementGate struct {
 	responders map[string]view.IncarnationID // by address: the sender of the last Welcome; zero if it had no cluster
@@ -148,7 +101,7 @@ type volumeSurvey struct {
 // obstacle returns the reason why the incarnation former may not be replaced, if there is one.
 func (s volumeSurvey) obstacle(former view.IncarnationID, config *Config) (p Problem, ok bool) {
 	hasData := func(id view.IncarnationID) bool { return s.stateOf(s.MemberOf(id)) == volumePresent }
-	log := logNeeding(s.Configuration, former, hasData)
+	log := s.LogAtRiskWithout(former, hasData)
 	if log == nil || config.acceptsLossOf(former) {
 		return Problem{}, false
 	}
@@ -212,7 +165,7 @@ func (l *configLog) mayReplace(former view.IncarnationID, epoch uint64) bool {
 			c, _ = c.Apply(index, entry)
 		}
 	}
-	return c.Epoch == epoch || logNeeding(c, former, func(view.IncarnationID) bool { return true }) == nil
+	return c.Epoch == epoch || c.LogAtRiskWithout(former, view.AnyMember) == nil
 }
 
 // admitsForwarded is mayReplace for the proposal of a follower, which does not show the epoch of the request.

@@ -55,6 +55,7 @@ func isReconfiguration(change view.Change) bool {
 // obstacleToReconfiguration returns the reason why this cluster cannot execute wire.OpReconfigure for a change, or "".
 func (ad *adminHandler) obstacleToReconfiguration(change view.Change) string {
 	switch {
+	case change.Force && change.Kind == view.RemoveMembers: // a dead member delays the upgrade
 	case ad.configuration.AwaitsUpgrade():
 		return "the cluster has not finished its upgrade, which needs all members to be up"
 	case change.Kind == view.RemoveMembers && ad.configuration.ReplicaCount == 0 && !ad.raft.owesReplicaCount():
@@ -63,16 +64,18 @@ func (ad *adminHandler) obstacleToReconfiguration(change view.Change) string {
 	return ""
 }
 
-// prepareOperation gives the operation of req the result of a liveness check, if the planner will judge it. It reports
-// whether req may be proposed.
+// prepareOperation gives the operation of req the result of a liveness check, if it is a removal or the planner will judge
+// it. It reports whether req is ready.
 func (ad *adminHandler) prepareOperation(req *adminRequest) bool {
 	switch {
 	case req.change.Kind == view.NoChange:
 		return true
 	case ad.raft.owesReplicaCount():
 		return false
-	case ad.configuration.ReplicaCount == 0 && req.op != wire.OpReconfigure:
+	case ad.configuration.ReplicaCount == 0 && req.op == wire.OpReshard:
 		return true
+	case ad.configuration.ReplicaCount == 0 && req.op == wire.OpRemove:
+		return ad.prepareRemoval(req)
 	}
 	seen, isOver := ad.checkLiveness(req)
 	if !isOver {
@@ -84,14 +87,18 @@ func (ad *adminHandler) prepareOperation(req *adminRequest) bool {
 	case req.op == wire.OpReshard:
 		req.operation = view.StartReshard{Count: req.change.Count, Up: ad.configuration.AvailableAddresses(seen)}
 	case req.op == wire.OpRemove && ad.configuration.MemberAt(req.removedAddress()) < 0: // view.Remove reports that
+		req.operation = view.Remove{Address: req.removedAddress(), Down: seen.Silent}
 	default:
 		req.operation = view.Reconfigure{Change: req.change, Seen: seen}
 	}
 	return true
 }
 
-// explainOutcome adds the plan or the refusal to the response to a request that the planner has judged.
+// explainOutcome adds the plan or the refusal to the response to a removal, or to a request that the planner has judged.
 func (ad *adminHandler) explainOutcome(req *adminRequest, response *Response) {
+	if removal, ok := req.operation.(view.Remove); ok && req.outcome.Result == view.Unsafe {
+		response.Reason = cmp.Or(removal.Refusal(ad.configuration, nil), ad.refusalOfRemoval(req)) // its check may be unfinished
+	}
 	if req.plan == nil {
 		return
 	}

@@ -38,7 +38,7 @@ const (
 
 	ProblemRestoreIncomplete  ProblemKind = "restore-incomplete"  // parts of a backup are missing or unreadable, or two backups conflict
 	ProblemReplacementBlocked ProblemKind = "replacement-blocked" // a member that has been down for Config.ReplaceAfter cannot be evicted
-	ProblemMissingReplica     ProblemKind = "missing-replica"     // a shard has a vacancy, or fewer members than the replica count
+	ProblemMissingReplica     ProblemKind = "missing-replica"     // a shard has fewer members than the replica count
 	ProblemRemovalBlocked     ProblemKind = "removal-blocked"     // the removal of a member was accepted, but cannot finish
 
 	ProblemVolumeMissing  ProblemKind = "volume-missing"  // this node has no data, and may neither replace a member nor bootstrap a cluster
@@ -254,10 +254,16 @@ const (
 		"directory. To do without them, restart any node with ACCEPT_PARTIAL_RESTORE=%s"
 )
 
-// findProblemsOfReplacements adds the planner's obstacles, at the leader of the configuration log.
+// findProblemsOfReplacements adds the planner's obstacles, at the leader of the configuration log, and a
+// Config.ReplaceAfter that has no effect.
 func (t *problemTracker) findProblemsOfReplacements() {
 	r := t.replacer
 	patience := t.config.SuspectAfter + t.config.HeartbeatInterval // longer than a poll
+	if t.config.ReplaceAfter > 0 && t.config.ReplicaCount == 0 && !r.isEnabled() {
+		t.add(problemSubject{what: "the settings of ", member: t.config.Address}, ProblemReplacementBlocked, patience, func() string {
+			return t.config.Address + " has --replace-after, but the cluster has no replica count; set one with kvnode shard replicas"
+		})
+	}
 	if !r.isInCharge() {
 		return
 	}

@@ -20,7 +20,7 @@ import (
 // keyOfShard returns a key that belongs to a shard.
 func (c *cluster) keyOfShard(id shard.ID) string {
 	for i := 0; ; i++ {
-		if key := fmt.Sprint("k", i); c.nodes["n1"].machine.Configuration().Layout.Owner(shard.SlotOf(key)) == id {
+		if key := fmt.Sprint("k", i); c.nodes["n6"].machine.Configuration().Layout.Owner(shard.SlotOf(key)) == id {
 			return key
 		}
 	}

@@ -123,6 +123,9 @@ func (n *Node) bootMachine() error {
 		return fmt.Errorf("httpnode: cannot load the stored data: %w", err)
 	}
 	n.engine.migrated = migrate.Records(records, begin.UnixMilli())
+	if err = checkReplaceAfter(&n.config.Machine, records); err != nil {
+		return err
+	}
 	if err = n.startRecording(records, position); err != nil {
 		return err
 	}

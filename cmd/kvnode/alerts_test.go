@@ -274,7 +274,7 @@ func TestAlertsAreQuietUnderLoad(t *testing.T) {
 	skipWithoutPromtool(t)
 	certs := filepath.Join(t.TempDir(), "certs")
 	command(t, exitOK, "certs", certs, "localhost")
-	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2", "MAX_MEMORY=256MiB", "REPLACE_AFTER=10m", "REGION=eu", "LEADER_REGION=eu",
+	c := newClusterIn(t, t.TempDir(), 4, "SHARD_COUNT=2", "MAX_MEMORY=256MiB", "SHARD_REPLICAS=2", "REPLACE_AFTER=10m", "REGION=eu", "LEADER_REGION=eu",
 		"TLS_CERT="+certs+"/tls.crt", "TLS_KEY="+certs+"/tls.key", "TLS_CA="+certs+"/ca.crt", "TLS_OPTIONAL=true")
 	wantStatus(t, c.Addresses[0], exitOK)
 	writers := load.For(t)

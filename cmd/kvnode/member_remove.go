@@ -88,8 +88,8 @@ func (c *clusterChange) isStaying(address string) bool {
 	return m != nil && !m.Draining && m.State != "leaving"
 }
 
-// removeInTurn removes members from a cluster without a replica count, which removes only one at a time, and does not
-// check whether that is safe. So each removal has its own preview.
+// removeInTurn removes members from a cluster without a replica count, which removes only one at a time, and refuses
+// only the loss of committed writes. So each removal has its own preview.
 func (c *clusterChange) removeInTurn(ctx context.Context, change planapi.Change) error {
 	rank := func(address string) int {
 		switch m := c.member(address); {
@@ -104,7 +104,7 @@ func (c *clusterChange) removeInTurn(ctx context.Context, change planapi.Change)
 	for {
 		address := change.Addresses[0]
 		change.Addresses = change.Addresses[1:]
-		if err := c.send(ctx, http.MethodDelete, viewPath, addressBody(address)); err != nil {
+		if err := c.removeOne(ctx, address, change.Force); err != nil {
 			return fmt.Errorf("removing %s: %w", address, err)
 		}
 		if err := c.awaitRemoval(ctx, change, []string{address}); err != nil || len(change.Addresses) == 0 {
@@ -114,6 +114,14 @@ func (c *clusterChange) removeInTurn(ctx context.Context, change planapi.Change)
 			return fmt.Errorf("removing %s: %w", words.List(change.Addresses), err)
 		}
 	}
+}
+
+// removeOne starts the removal of a member from a cluster without a replica count. The view route cannot force it.
+func (c *clusterChange) removeOne(ctx context.Context, address string, force bool) error {
+	if force {
+		return c.start(ctx, planapi.Change{Action: planapi.RemoveMembers, Addresses: []string{address}, Force: true})
+	}
+	return c.send(ctx, http.MethodDelete, viewPath, addressBody(address))
 }
 
 // awaitRemoval waits until the addresses are no longer members, and their replicas have been replaced.

@@ -19,7 +19,7 @@ func TestDeadNodeIsReplaced(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	all := loopbackAddresses(t, 4)
-	c := newStoppedCluster(t, t.TempDir(), all[:3], "REPLACE_AFTER=1s")
+	c := newStoppedCluster(t, t.TempDir(), all[:3], "SHARD_REPLICAS=3", "REPLACE_AFTER=1s")
 	c.startAll(t)
 	c.write(t, 2, http.MethodPut, keysPath+"kept", `{"value":1,"w":"all"}`)
 	c.write(t, 2, http.MethodPut, keysPath+"deleted", `{"value":1,"w":"all"}`)
@@ -30,7 +30,7 @@ func TestDeadNodeIsReplaced(t *testing.T) {
 
 	c.Nodes[2].Kill()
 	c.write(t, 0, http.MethodDelete, keysPath+"deleted", "")
-	wantStatus(t, c.Addresses[0], exitFailed, "too few voters to survive the loss of a disk; start a spare")
+	wantStatus(t, c.Addresses[0], exitFailed, "shard 1 would have fewer than 3 replicas, and no spare is up")
 
 	c.Addresses = all
 	c.start(t, 3)
@@ -73,7 +73,7 @@ func TestSpareTooSmall(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	d := new(drill)
-	d.begin(t, 3, "REPLACE_AFTER=1s", "MAX_MEMORY=512MiB")
+	d.begin(t, 3, "SHARD_REPLICAS=3", "REPLACE_AFTER=1s", "MAX_MEMORY=512MiB")
 	value := residentBody(350_000)
 	for i := range 250 {
 		d.write(t, 0, "PUT", fmt.Sprint(keysPath, i), value)

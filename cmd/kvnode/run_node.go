@@ -58,7 +58,11 @@ func runNode(cmd *cobra.Command, env environment) error {
 	}
 	defer stopDebug()
 	for {
-		if err = node.Run(ctx); !errors.Is(err, httpnode.ErrRecordingEnded) {
+		err = node.Run(ctx)
+		if errors.Is(err, httpnode.ErrNoReplicaCount) {
+			return usageError{err}
+		}
+		if !errors.Is(err, httpnode.ErrRecordingEnded) {
 			return err
 		}
 		if node, err = newNode(o.Config, o.storage); err != nil {

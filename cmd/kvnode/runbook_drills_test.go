@@ -33,7 +33,7 @@ import (
 )
 
 func drillNodeDown(t *testing.T, d *drill) {
-	d.begin(t, 4, "SHARD_COUNT=2", "REPLACE_AFTER=1s") // a shard of two keeps its members unless there is a spare
+	d.begin(t, 4, "SHARD_COUNT=2", "SHARD_REPLICAS=2", "REPLACE_AFTER=1s") // a shard keeps its members unless there is a spare
 	d.stop(2)
 	d.wantNoticed(t, "problem (replacement-blocked)", "SequiturReplacementBlocked")
 	d.start(t, 2)
@@ -58,23 +58,13 @@ func drillNodeDown(t *testing.T, d *drill) {
 }
 
 func drillMissingReplica(t *testing.T, d *drill) {
-	commands := d.commands
 	d.begin(t, 2, "SHARD_REPLICAS=3")
 	d.wantNoticed(t, "problem (missing-replica)", "SequiturMissingReplica")
 	d.run(t, exitFailed, "shard 1 has 2 of 3 replicas")
+	d.startSpare(t)
 	d.Addresses = append(d.Addresses, d.spare)
-	d.start(t, 2)
 	d.command(t, 0, "shard list", exitOK, "3 of 3")
 	wantStatus(t, d.Addresses[0], exitOK)
-	d.stop(0, 1, 2)
-
-	d.commands = commands
-	d.begin(t, 4, "SHARD_COUNT=1", "REPLACE_AFTER=1s") // one of three voters is never evicted
-	d.stop(2)
-	d.wantNoticed(t, "problem (missing-replica)", "SequiturMissingReplica")
-	d.run(t, exitFailed, "no suitable spare")
-	d.startSpare(t)
-	d.Addresses[2] = d.spare
 }
 
 // drillRemovalBlocked forces a removal although the shard does not fit into the memory of the only spare.
@@ -332,7 +322,7 @@ func drillMixedSettings(t *testing.T, d *drill) {
 	d.restart(t, 0)
 	wantStatus(t, d.Addresses[0], exitOK)
 	d.restartWith(t, 0)
-	d.restartWith(t, 1, "REPLACE_AFTER=10m")
+	d.restartWith(t, 1, "SHARD_REPLICAS=3", "REPLACE_AFTER=10m")
 	d.wantNoticed(t, "--replace-after is set on "+d.Addresses[1], "SequiturMixedSettings")
 	d.restart(t, 0)
 }

@@ -58,7 +58,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"region", &o.Machine.Location.Region, "`NAME` of this node's region; each shard is spread over the regions first, and then over their zones"},
 			{"leader-region", &o.Machine.LeaderRegion, "prefer the region `NAME` for the leaders of shards, which decide conditional writes, and return leadership there after an outage; use the same value on all nodes"},
 			{"require-quorum", &o.RequireQuorum, "treat every request as if it had quorum=true: reads are linearizable, and nothing is served without a quorum; use the same value on all nodes"},
-			{"replace-after", (*durationWithUnit)(&o.Machine.ReplaceAfter), "remove a member that has been down for `DURATION`, which loses the writes that only it had, and move a member without a shard into its place; use the same value on all nodes (with a unit, at least 1s; default never)"},
+			{"replace-after", (*durationWithUnit)(&o.Machine.ReplaceAfter), "replace a member that has been down for `DURATION` with a spare, which loses the writes that only it had; requires a replica count; use the same value on all nodes (with a unit, at least 1s; default never)"},
 			{expectCluster, &o.expectedCluster, "belong only to the cluster with this `ID`, as printed by kvnode status, " +
 				"and never bootstrap a new one; set it on all nodes once the cluster has formed"},
 			{excludeCluster, &o.excludedClusters, "never join the clusters with these comma-separated `IDS`, as printed by kvnode recover; use the same value on all nodes"},

@@ -160,7 +160,7 @@ func spareWarnings(nodes []nodeStatus) (warnings []string) {
 		if spare.State != "unassigned" || spare.Status == nil || spare.Status.Most == 0 {
 			continue
 		}
-		if spare.Status.ReplaceAfter == 0 && spare.Status.ReplicaCount == 0 {
+		if spare.Status.ReplicaCount == 0 {
 			continue // only an operator assigns it
 		}
 		at := slices.IndexFunc(nodes, func(n nodeStatus) bool {

@@ -103,7 +103,7 @@ func TestStatusWarnsOfSmallSpare(t *testing.T) {
 	warnings := func(room, live uint64) []string {
 		return spareWarnings([]nodeStatus{
 			{Address: "a:1", State: "serving", Shard: "1", Status: &httpnode.Status{Live: live << 20, Most: 100 << 20}},
-			{Address: "b:1", State: "unassigned", Status: &httpnode.Status{ReplaceAfter: 60, Most: room << 20}},
+			{Address: "b:1", State: "unassigned", Status: &httpnode.Status{ReplicaCount: 3, Most: room << 20}},
 		})
 	}
 	if got := slices.Concat(warnings(50, 40), warnings(0, 90), warnings(100, 110)); len(got) > 0 {
@@ -129,7 +129,7 @@ func TestSpareWarningsWithColdValues(t *testing.T) {
 		"all values fit":            {onDisk, httpnode.Status{Most: 300 * mib, Volatile: true}, ""},
 		"only the spare has a disk": {inMemory, httpnode.Status{Most: 20 * mib}, ""},
 	} {
-		test.spare.ReplaceAfter = 60
+		test.spare.ReplicaCount = 3
 		got := strings.Join(spareWarnings([]nodeStatus{
 			{Address: "a:1", State: "serving", Shard: "1", Status: &test.owner},
 			{Address: "b:1", State: "unassigned", Status: &test.spare},

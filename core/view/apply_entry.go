@@ -117,6 +117,9 @@ func (o Remove) execute(c *pendingConfig) Outcome {
 		change := Change{Kind: RemoveMembers, Addresses: []string{o.Address}}
 		return Reconfigure{Change: change, Seen: Observations{Unavailable: o.Down, Silent: o.Down}}.execute(c)
 	}
+	if c.Enables(GuardedRemovals) && o.Refusal(&c.Configuration, nil) != "" {
+		return Outcome{Result: Unsafe}
+	}
 	return c.removeMember(i, o.Down)
 }
 
@@ -124,15 +127,10 @@ func (o Remove) execute(c *pendingConfig) Outcome {
 // hands over its data first.
 func (c *pendingConfig) removeMember(i int, unreachable []IncarnationID) Outcome {
 	m := &c.Members[i]
-	down := slices.Contains(unreachable, m.Life)
-	others := unreachable
-	if down {
-		others = nil // the member is down itself, so another owner that is down is enough to keep the data
-	}
 	switch {
-	case c.isLastHolderOfShard(m.Life, others):
+	case c.isLastHolderOfShard(m.Life, unreachable):
 		return Outcome{Result: LastMember}
-	case down || m.Life == 0:
+	case slices.Contains(unreachable, m.Life) || m.Life == 0:
 		c.expelMember(i)
 	case m.Leaving: // nothing more to do
 	case c.Reshard.Phase == Copying && c.hasAssignments(m.Life):
@@ -159,10 +157,13 @@ func (c *pendingConfig) beginLeaving(m *Member) {
 // isLastHolderOfShard reports whether removing a node would leave its shard without any member, or only with serving
 // replicas that are listed in down. Such a removal is rejected even if the member itself is down, because unreachable
 // data is not lost until the node returns with an empty disk.
-func (c *pendingConfig) isLastHolderOfShard(incarnation IncarnationID, down []IncarnationID) bool {
+func (c *Configuration) isLastHolderOfShard(incarnation IncarnationID, down []IncarnationID) bool {
 	own := c.currentAssignment(incarnation)
 	if own == nil {
 		return false
+	}
+	if slices.Contains(down, incarnation) {
+		down = nil // the member is down itself, so another owner that is down is enough to keep the data
 	}
 	for i := range c.Assignments {
 		a := &c.Assignments[i]

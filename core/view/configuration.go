@@ -16,6 +16,7 @@
 //	bootstrap.go               the first configuration
 //	log_entry.go               the log entries that produce later configurations
 //	apply_entry.go             the conditions and effects of invite, remove and add-member
+//	removal.go                 when a shard log can do without a voter
 //	entry_outcome.go           the results of entries
 //	join_leave.go              incarnations that join, leave (C5) or are expelled
 //	proxy.go                   incarnations that forward requests while the volumes of members are missing
@@ -33,12 +34,13 @@
 //	restore_encoding.go        the binary encoding of parts
 //	awaited_reports.go         the reports that the configuration is waiting for
 //	handover.go                when a leaving member may be removed
-//	replacement.go             the entries that evict a dead member, and give its place to a spare
+//	replacement.go             the entry that evicts a dead member
+//	vacancies.go               replacements without a replica count, for the stored entries of earlier releases
 //	observations.go            a node's knowledge of the members, on which the planner acts
 //	planner.go                 the next safe step, or the reasons why there is none
 //	planner_replicas.go        its rules for shards with too few or too many members
 //	planner_removals.go        its rules for draining members
-//	planner_evictions.go       its rules for overdue members and vacancies
+//	planner_evictions.go       its rules for overdue members
 //	change.go                  the changes that operators request
 //	preview.go                 running the planner to its end, and refusing unsafe changes
 //	preview_progress.go        the progress that a preview assumes

@@ -25,7 +25,7 @@ const (
 	TooFew                   // StartReshard: a shard would have fewer than two nodes, or than the replica count
 	Over                     // Abort: that reshard is no longer Copying
 	Refused                  // Enter: the incarnation has ended, or is a member at another address
-	Unsafe                   // the planner refuses the change; Configuration.Preview gives the reason
+	Unsafe                   // the change risks a quorum or a copy; Configuration.Preview or Remove.Refusal gives the reason
 	resultCount
 )
 

@@ -67,6 +67,9 @@ func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
 			}
 			c.closeAssignment(a)
 			a.Dead = true
+			if c.Enables(GuardedRemovals) {
+				a.Round = c.nextEpoch // even if it was closed earlier and has no writes; see wasSealedWithout
+			}
 			held = held.Union(&a.Slots)
 		}
 	}
@@ -102,8 +105,11 @@ func (e VoterRemoved) apply(c *pendingConfig) Outcome {
 }
 
 // apply removes a leaving member or a proxy without waiting for it to hand over its data. A delayed Expel entry has no
-// effect if the node that it names is neither any more.
+// effect if the node that it names is neither any more, or if a shard log has come to depend on that node.
 func (e Expel) apply(c *pendingConfig) Outcome {
+	if c.Enables(GuardedRemovals) && c.LogAtRiskWithout(e.Life, AnyMember) != nil {
+		return Outcome{}
+	}
 	for i := range c.Members {
 		if m := &c.Members[i]; m.Life == e.Life && (m.Leaving || c.IsProxy(i)) {
 			c.expelMember(i)

@@ -35,7 +35,8 @@ type Request struct {
 // Invite adds a member that has not joined yet.
 type Invite struct{ Address string }
 
-// Remove deletes a member. A member that is up first hands over the writes that only it holds.
+// Remove deletes a member, unless Remove.Refusal has a reason against that. A member that is up first hands over the
+// writes that only it holds.
 type Remove struct {
 	Address string
 	Down    []IncarnationID // sorted unreachable incarnations; one of these is deleted without handover

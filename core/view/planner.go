@@ -85,13 +85,12 @@ type planner struct {
 }
 
 // PlanNext returns the next safe step toward a cluster whose shards are complete, and that has neither draining nor
-// overdue members. Without a replica count, it only evicts members and fills their vacancies.
+// overdue members. That needs a replica count.
 func (c *Configuration) PlanNext(seen Observations) Decision {
 	p := planner{observed: observed{c, seen}}
 	switch {
 	case c.ReplicaCount == 0:
-		p.evictOverdueMembers()
-		p.fillVacancies()
+		p.replaceWithoutCount()
 	case c.Reshard.Phase == Copying: // it completes all shards, or is rolled back
 	default:
 		p.fillShards()

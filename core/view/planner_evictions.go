@@ -4,19 +4,17 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-
-	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
 const obstacleOfPoll = "not all members that are up agree: one of them still hears it, has started recently, is behind its shard, " +
 	"or has another --replace-after"
 
-// evictOverdueMembers advances the evictions. With a replica count, it skips the members that an operator has removed,
+// evictOverdueMembers advances the evictions. It skips the members that an operator has removed,
 // which removeMembers handles, and the proxies, which end with their members.
 func (p *planner) evictOverdueMembers() {
 	for _, life := range p.seen.Overdue {
 		i := p.MemberOf(life)
-		if i < 0 || p.ReplicaCount > 0 && (p.Members[i].Draining || p.Members[i].Leaving || p.IsProxy(i)) {
+		if i < 0 || p.Members[i].Draining || p.Members[i].Leaving || p.IsProxy(i) {
 			continue
 		}
 		m := &p.Members[i]
@@ -69,34 +67,4 @@ func (c observed) describeMissingGain(m *Member) string {
 		return cmp.Or(c.obstacleToReplacement(m), obstacleOfPoll)
 	}
 	return cmp.Or(c.obstacleToReplacement(m), fmt.Sprintf("a spare is still copying shard %s", m.Shard))
-}
-
-// fillVacancies gives the places of evicted members to spares, in a cluster without a replica count.
-func (p *planner) fillVacancies() {
-	if p.seen.ReplaceAfter == 0 {
-		return
-	}
-	for i, place := range p.Vacancies {
-		text := fmt.Sprintf("shard %s has lost a member", place.Shard)
-		if place.Location != (Location{}) {
-			text += " in " + place.Location.String()
-		}
-		switch entry := p.planSubstitute(place, p.seen.Unavailable); {
-		case p.Reshard.Phase == Copying:
-			text += ", and a reshard is in progress"
-		case entry != nil:
-			p.offerSubstitute(entry, place.Shard)
-			text += ", and a spare can take its place only once all members that are up have --replace-after"
-		default:
-			text += ", and no suitable spare is up; start a node without a shard, or reshard to accept the smaller cluster"
-		}
-		if !slices.ContainsFunc(p.Vacancies[:i], func(v Vacancy) bool { return v.Shard == place.Shard }) {
-			p.Obstacles = append(p.Obstacles, Obstacle{Kind: ShortShard, Shard: place.Shard, Text: text})
-		}
-	}
-}
-
-func (p *planner) offerSubstitute(entry Entry, id shard.ID) {
-	spare := &p.Members[p.MemberOf(entry.(Substitute).Spare)]
-	p.offer(Step{Kind: StepCopy, Member: spare.Address, Shard: id}, entry)
 }

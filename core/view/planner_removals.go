@@ -23,7 +23,8 @@ func (p *planner) removeMembers() {
 			continue
 		}
 		if obstacle := p.remove(m, margin); obstacle != "" {
-			text := describeBlockedRemoval(m, obstacle, fillable < len(p.Shards))
+			lacksQuorum := p.isSilent(m) && p.logThatBlocksRemoval(m.Life) != nil // which a reshard needs too
+			text := describeBlockedRemoval(m, obstacle, fillable < len(p.Shards) && !lacksQuorum)
 			p.Obstacles = append(p.Obstacles, Obstacle{Kind: BlockedRemoval, Member: m.Address, Text: text})
 		}
 	}

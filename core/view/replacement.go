@@ -1,7 +1,6 @@
 package view
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,8 +9,8 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-// The cluster can replace a dead member by itself (SPEC §12): it evicts the member, and gives its place to a spare,
-// which is a member without a shard. Both entries need release 0.6.0.
+// The cluster can replace a dead member by itself (SPEC §12): it gives the member's place to a spare, which is a member
+// without a shard, and evicts the member.
 
 // Evict is the log entry that removes a member which has been down for too long, without a handover. Unlike a deleted
 // node, an evicted one rejoins by itself.
@@ -19,21 +18,6 @@ type Evict struct {
 	Life  IncarnationID
 	Epoch uint64          // in which the members agreed; the entry is ignored in any other
 	Down  []IncarnationID // sorted members that cannot take part in a quorum
-}
-
-// Substitute is the log entry that assigns a spare to the shard of another incarnation.
-type Substitute struct {
-	Spare IncarnationID
-	For   IncarnationID // names a Vacancy, or a member that cannot be evicted until its shard has another owner
-	Epoch uint64        // as in Evict
-}
-
-// Vacancy is the place in a shard that an evicted member has left. It lasts until the shard gains a member, or a
-// reshard switches to its new layout. A cluster with a replica count has none.
-type Vacancy struct {
-	Life     IncarnationID
-	Shard    shard.ID
-	Location Location
 }
 
 // minOwners is the number of available owners that an eviction must leave to each slot of the evicted member.
@@ -66,13 +50,8 @@ func (c *Configuration) planEviction(incarnation IncarnationID, down []Incarnati
 	if s == nil {
 		return Evict{Life: incarnation, Epoch: c.Epoch, Down: down}, ""
 	}
-	isCopying := func(member int) bool {
-		return !slices.Contains(s.Serving, member) && isAvailable(c.Members[member].Life)
-	}
-	if place, ok := c.placeOf(incarnation); ok && place.Shard == s.ID && !slices.ContainsFunc(s.Members, isCopying) {
-		if next := c.planSubstitute(place, down); next != nil {
-			return next, ""
-		}
+	if next := c.substituteBeforeEviction(incarnation, s, down); next != nil {
+		return next, ""
 	}
 	return nil, fmt.Sprintf("shard %s would have fewer than %d replicas that are up, until a spare has copied it", s.ID, minOwners)
 }
@@ -123,62 +102,6 @@ func (c *Configuration) shardThatNeeds(holder IncarnationID, isAvailable func(In
 	return nil
 }
 
-// placeOf returns the vacancy that an incarnation has left, or would leave. ok is false if there is none to fill.
-func (c *Configuration) placeOf(incarnation IncarnationID) (place Vacancy, ok bool) {
-	if i := c.MemberOf(incarnation); i >= 0 {
-		m := &c.Members[i]
-		return Vacancy{Life: m.Life, Shard: m.Shard, Location: m.Location}, c.ReplicaCount == 0 && m.Shard != 0 && !c.hasSubstitute(m)
-	}
-	if i := slices.IndexFunc(c.Vacancies, func(v Vacancy) bool { return v.Life == incarnation }); i >= 0 {
-		return c.Vacancies[i], true
-	}
-	return Vacancy{}, false
-}
-
-// hasSubstitute reports whether a spare has taken the place of a member that has a shard. The place is open again if the
-// shard has lost that spare, so that too few members remain to evict this one.
-func (c *Configuration) hasSubstitute(m *Member) bool {
-	remaining := 0
-	for _, i := range c.Shard(m.Shard).Members {
-		if !c.Members[i].Substituted {
-			remaining++
-		}
-	}
-	return m.Substituted && remaining >= minOwners
-}
-
-// planSubstitute returns the entry that fills a vacancy with the best spare that is not in down, or nil if none suits
-// it. A spare must leave the shard as well spread over zones and regions as it was, and must not extend it to a second
-// region, which would change the consistency of its clients' writes. One in the vacancy's region is preferred.
-func (c *Configuration) planSubstitute(place Vacancy, down []IncarnationID) Entry {
-	others := c.membersWhere(c.Shard(place.Shard).Members, func(m *Member) bool { return m.Life != place.Life })
-	sharing := func(l Location) (sum int) {
-		for _, other := range others {
-			sum += l.Affinity(other.Location)
-		}
-		return sum
-	}
-	spansRegions := slices.ContainsFunc(others, func(m *Member) bool { return m.Location.Region != place.Location.Region })
-	var near, far []Member
-	for _, m := range c.Members {
-		switch {
-		case !c.isSpare(m.Life) || slices.Contains(down, m.Life) || sharing(m.Location) > sharing(place.Location):
-		case m.Location.Region == place.Location.Region:
-			near = append(near, m)
-		case spansRegions:
-			far = append(far, m)
-		}
-	}
-	if len(near) == 0 {
-		near = far
-	}
-	if len(near) == 0 || c.Reshard.Phase == Copying {
-		return nil
-	}
-	best := slices.MinFunc(near, func(a, b Member) int { return cmp.Compare(crowding(&a, others), crowding(&b, others)) })
-	return Substitute{Spare: best.Life, For: place.Life, Epoch: c.Epoch}
-}
-
 // isSpare reports whether an incarnation is a member that has no shard, and is neither being removed nor a proxy.
 func (c *Configuration) isSpare(incarnation IncarnationID) bool {
 	i := c.MemberOf(incarnation)
@@ -206,39 +129,6 @@ func (e Evict) apply(c *pendingConfig) Outcome {
 	}
 	c.expelMember(i)
 	return Outcome{Result: Done}
-}
-
-func (e Substitute) apply(c *pendingConfig) Outcome {
-	place, ok := c.placeOf(e.For)
-	if !ok || e.Epoch != c.Epoch || !c.isSpare(e.Spare) || c.Reshard.Phase == Copying {
-		return Outcome{}
-	}
-	if i := c.MemberOf(e.For); i >= 0 {
-		c.Members[i].Substituted = true
-	}
-	c.removeVacancy(place)
-	return Outcome{Result: Done, Replica: c.assignShard(e.Spare, place.Shard, c.Layout)}
-}
-
-func (c *pendingConfig) removeVacancy(place Vacancy) {
-	c.Vacancies = slices.DeleteFunc(slices.Clone(c.Vacancies), func(v Vacancy) bool { return v == place })
-}
-
-// fillNearestVacancy removes the vacancy of a shard, if it has any, that is nearest to the location of a member which
-// an operator adds.
-func (c *pendingConfig) fillNearestVacancy(id shard.ID, l Location) {
-	open := slices.DeleteFunc(slices.Clone(c.Vacancies), func(v Vacancy) bool { return v.Shard != id })
-	if len(open) > 0 {
-		c.removeVacancy(slices.MaxFunc(open, func(a, b Vacancy) int { return cmp.Compare(l.Affinity(a.Location), l.Affinity(b.Location)) }))
-	}
-}
-
-// forgetVacancies is called when a reshard has reassigned all members, or a replica count takes over.
-func (c *pendingConfig) forgetVacancies() {
-	c.Vacancies = nil
-	for i := range c.Members {
-		c.Members[i].Substituted = false
-	}
 }
 
 // hasReplacements reports whether the encoding of c needs appendReplacements.

@@ -158,7 +158,7 @@ func (r *Run) SendAdminRequest(now netsim.Time, c *Call, o *AdminOperation, out 
 }
 
 // cautiousRequest returns the request for a planned operation. ok is false if the operator withholds it. After the faults
-// have ended, operators send only repairs.
+// have ended, operators send only repairs, and force them only if most voters of a shard log are gone.
 func (r *Run) cautiousRequest(now netsim.Time, o *AdminOperation) (request core.Request, ok bool) {
 	if o.Member != deadNode && now >= r.Cluster.ChaosEnd {
 		return request, false
@@ -166,6 +166,10 @@ func (r *Run) cautiousRequest(now netsim.Time, o *AdminOperation) (request core.
 	address, ok := r.adminSubjectAddress(o)
 	if ok && o.Op == wire.OpRemove {
 		r.removing[r.ServerAt(address)] = true
+	}
+	if ok && o.Member == deadNode && r.hasLogWithoutHalf() {
+		forced := view.Change{Kind: view.RemoveMembers, Addresses: []string{address}, Force: true}
+		return core.Request{Op: wire.OpReconfigure, Value: view.AppendChange(nil, forced)}, true
 	}
 	return core.Request{Op: o.Op, Member: address, Shard: o.Shard, Count: o.Count}, ok
 }
@@ -235,8 +239,8 @@ func (r *Run) membersToRepair() (dead []int) {
 }
 
 // canRemoveServer reports whether a node can be removed without violating the scenario's assumptions: a majority
-// remains, and its shard can survive one more loss. A removal with an unknown outcome is counted, since it may have
-// taken effect or may still do so.
+// remains, and its shard can survive one more loss, or the cluster must refuse. A removal with an unknown outcome is
+// counted, since it may have taken effect or may still do so.
 func (r *Run) canRemoveServer(server int) bool {
 	c := r.Known.Newest
 	if c == nil || c.MemberAt(r.Names[server]) < 0 {
@@ -259,7 +263,21 @@ func (r *Run) canRemoveServer(server int) bool {
 		}
 	}
 	own := c.Members[c.MemberAt(r.Names[server])].Shard
-	return left >= r.Cluster.Administration.LeastMembers && (own == 0 || serving[own] >= 2)
+	return left >= r.Cluster.Administration.LeastMembers && (own == 0 || serving[own] >= 2 || r.isInLogWithMostVotersDown(server))
+}
+
+// isInLogWithMostVotersDown reports whether a server votes in a shard log that is not sealed, and of whose voters fewer
+// than half are running. The cluster must refuse its removal.
+func (r *Run) isInLogWithMostVotersDown(server int) bool {
+	c := r.Known.Newest
+	life := c.Members[c.MemberAt(r.Names[server])].Life
+	isDown := func(voter view.IncarnationID) bool {
+		return c.HasEnded(voter) || !r.World.Up(r.Servers[r.Known.ServerOf(voter)].ID())
+	}
+	return slices.ContainsFunc(c.Logs, func(l view.ShardLog) bool {
+		running := len(slices.DeleteFunc(slices.Clone(l.Voters), isDown))
+		return !l.Dead && !l.Fixed && slices.Contains(l.Voters, life) && 2*running < len(l.Voters)
+	})
 }
 
 // NextMember returns the first server, starting at node, that is a member. It returns node if there is none.

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/impact"
@@ -20,7 +19,7 @@ const AutoReplace = "auto-replace"
 const (
 	probePolled      = "eviction.polled"       // a member responds to the leader's poll
 	probeEvicted     = "eviction.done"         // a member is evicted
-	probeRefilled    = "eviction.refilled"     // a vacancy is filled
+	probeRefilled    = "eviction.refilled"     // a spare is assigned a shard
 	probeEvictedBack = "eviction.node_is_back" // an evicted node rejoins
 )
 
@@ -33,8 +32,15 @@ func enableAutoReplace(s *Cluster) {
 	if s.NumInitialMembers() == s.Servers {
 		s.Servers, s.Founders, s.Late = s.Servers+1, s.Servers, timeRange(2*second, s.ChaosEnd/2)
 	}
+	s.KeepReplicasOfInitialMembers()
 	s.Settled, s.End, s.MaxEvents = s.Settled+replacementTime, s.End+replacementTime, 2*s.MaxEvents
 	s.RequireProbes(probePolled, probeEvicted, probeRefilled, probeEvictedBack)
+}
+
+// KeepReplicasOfInitialMembers sets the replica count, which evictions need, to the size of the smallest initial shard.
+func (s *Cluster) KeepReplicasOfInitialMembers() {
+	s.ReplicaCount = max(2, s.NumInitialMembers()/max(1, s.Shards))
+	s.Core.ReplicaCount = s.ReplicaCount
 }
 
 // chooseReplaceAfter returns a node's own value of that setting. In some seeds, one node does not have it. A rolling
@@ -95,7 +101,10 @@ func respondsToPoll(_ *Server, out *core.Output) bool {
 // reportEvictionProbes calls when for each probe of evictions that a change of the configuration can reach.
 func (r *Run) reportEvictionProbes(before, now *view.Configuration, when func(met bool, probe string)) {
 	when(len(now.Evicted) > len(before.Evicted), probeEvicted)
-	when(len(now.Vacancies) < len(before.Vacancies), probeRefilled)
+	when(now.ReplicaCount > 0 && slices.ContainsFunc(now.Members, func(m view.Member) bool {
+		at := before.MemberOf(m.Life)
+		return at >= 0 && before.Members[at].Shard == 0 && m.Shard != 0
+	}), probeRefilled)
 	when(slices.ContainsFunc(now.Evicted, func(life view.IncarnationID) bool {
 		address := r.Names[r.Known.ServerOf(life)]
 		return before.MemberAt(address) < 0 && now.MemberAt(address) >= 0
@@ -106,7 +115,7 @@ func (r *Run) reportEvictionProbes(before, now *view.Configuration, when func(me
 // setting.
 func (r *Run) CanReplace() bool {
 	c := r.Known.Newest
-	if r.Cluster.Core.ReplaceAfter == 0 || c == nil || c.MinRelease < release.V060 {
+	if r.Cluster.Core.ReplaceAfter == 0 || c == nil || c.ReplicaCount == 0 {
 		return false
 	}
 	margin := 0
@@ -133,7 +142,7 @@ func (r *Run) mustBeEvicted(server int) bool {
 	}
 	c := r.Known.Newest
 	dead := &c.Members[c.MemberAt(r.Names[server])]
-	if c.ReplicaCount > 0 && (dead.Shard == 0 || !r.HasEnoughNodes(0)) { // the eviction would gain nothing
+	if dead.Shard == 0 || !r.HasEnoughNodes(0) { // the eviction would gain nothing
 		return false
 	}
 	isAlive := func(member int) bool { return member >= 0 && !r.IsMemberLost(&c.Members[member]) }

@@ -104,10 +104,6 @@ func StaleEntryReason(c *view.Configuration, entry view.Entry) string {
 		if e.Epoch != c.Epoch {
 			return "the members agreed to it in another epoch"
 		}
-	case view.Substitute:
-		if e.Epoch != c.Epoch {
-			return "the members agreed to it in another epoch"
-		}
 	case view.Advance:
 		if e.Epoch != c.Epoch {
 			return "it was planned for another epoch"

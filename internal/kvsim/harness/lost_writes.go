@@ -22,14 +22,31 @@ type Loss struct {
 	Life view.IncarnationID
 	// Unmounted is true if an Unmount fault was the cause, which alone must not cost any command.
 	Unmounted bool
+	// Removed is true if the disk was intact, and no operator forced the removal. Such losses alone must not cost any
+	// write that a majority had.
+	Removed bool
 }
 
 // recordLoss adds to r.Losses, unless the incarnation is already there.
 func (r *Run) recordLoss(life view.IncarnationID, at netsim.Time) {
 	if !slices.ContainsFunc(r.Losses, func(l Loss) bool { return l.Life == life }) {
-		r.Losses = append(r.Losses, Loss{At: at, Life: life, Unmounted: slices.Contains(r.Impact.volumes.lives, life)})
+		r.Losses = append(r.Losses, Loss{
+			At:        at,
+			Life:      life,
+			Unmounted: slices.Contains(r.Impact.volumes.lives, life),
+			Removed:   r.isRemovedWithoutForce(life),
+		})
 		slices.SortStableFunc(r.Losses, func(a, b Loss) int { return cmp.Compare(a.At, b.At) })
 	}
+}
+
+// isRemovedWithoutForce reports whether an incarnation has ended although its node still has its disk, and no operator
+// has tried to force its removal.
+func (r *Run) isRemovedWithoutForce(life view.IncarnationID) bool {
+	s := r.Servers[r.Known.ServerOf(life)]
+	isForced := func(c *Call) bool { return c.Change().Force && slices.Contains(c.Change().Addresses, r.Names[s.Index]) }
+	hasDisk := s != nil && s.Life == life && !s.IsWiped() && !r.IsDead(s.Index) && !slices.Contains(r.Impact.doomed, life)
+	return hasDisk && r.Known.Newest != nil && r.Known.Newest.HasEnded(life) && !slices.ContainsFunc(r.AdminCalls, isForced)
 }
 
 // recordLostDisk records the loss of the disk on which the process s has run. A node that never started loses nothing.

@@ -28,6 +28,16 @@ var _ = injectDuringRun("admin.decision_is_valid",
 		return replace(&o.After.Members[0].Leaving, true)
 	})
 
+var _ = injectDuringRun("removal.keeps_half_of_the_voters",
+	func(_ *run, o *harness.Observation) func() { // a request ends all voters of a log
+		if _, ok := harness.DecisionOf(o); !ok || o.Before.Logs[0].Stage != view.Serving {
+			return nil
+		}
+		after := *o.After
+		after.Ended = o.Before.Logs[0].Voters
+		return replace(&o.After, &after)
+	})
+
 // keepConfiguration returns an injector that undoes the effect of a granted request of the same type as kind.
 func keepConfiguration(kind view.Operation) injector {
 	return func(_ *run, o *harness.Observation) func() {

@@ -1,8 +1,6 @@
 package invariants
 
 import (
-	"slices"
-
 	"github.com/sequitur-kv/sequitur/core/consensus"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -45,7 +43,4 @@ var _ = injectWhereDetected("evicted.has_no_vote",
 var _ = injectWhereDetected("settled.evicted_are_replaced",
 	func(r *run, _ *harness.Observation) func() {
 		return replace(&r.Known.Newest.Evicted, []view.IncarnationID{r.Servers[0].Life})
-	},
-	func(r *run, _ *harness.Observation) func() {
-		return replace(&r.Known.Newest.Vacancies, append(slices.Clone(r.Known.Newest.Vacancies), view.Vacancy{Shard: 1}))
 	})

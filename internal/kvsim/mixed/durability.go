@@ -33,7 +33,7 @@ func (r *run) lostAt(i int) netsim.Time {
 		gone = append(gone, l.Life)
 		losesLog := destroysLogMajority(r.configurationBefore(l), r.Losses[:n+1], call)
 		losesPlain := plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
-		if !losesLog && !losesPlain {
+		if !losesLog && (!losesPlain || r.survivesRemovals(i, r.Losses[:n+1])) {
 			continue
 		}
 		isLost := func(of *harness.ReplicaRecord) bool {
@@ -44,6 +44,12 @@ func (r *run) lostAt(i int) netsim.Time {
 		}
 	}
 	return 0
+}
+
+// survivesRemovals reports whether a majority has confirmed the plain write of call i, and all losses are unforced removals.
+func (r *run) survivesRemovals(i int, losses []harness.Loss) bool {
+	isConfirmed := r.log.Attempts[i].Request.Copies != core.CopiesLocal && r.promisedDisks(&r.log.Calls[i]) > 1
+	return isConfirmed && !slices.ContainsFunc(losses, func(l harness.Loss) bool { return !l.Removed })
 }
 
 // lostKeys returns the value of call.LostKeys. A transaction within one shard survives or is lost with its record.
@@ -78,20 +84,24 @@ func (r *run) spansShards(call *oracle.Call) bool {
 }
 
 // destroysLogMajority reports whether the last of losses was a voter of a log of c for a key that call writes, so that
-// more than half of that log's voters are gone. Unmount faults together with the loss of a minority do not count.
+// more than half of that log's voters are gone. Unmount faults together with the loss of a minority do not count, and
+// neither do unforced removals alone.
 func destroysLogMajority(c *view.Configuration, losses []harness.Loss, call *oracle.Call) bool {
 	return c != nil && slices.ContainsFunc(c.Logs, func(log view.ShardLog) bool {
-		var destroyed, unmounted int
+		var destroyed, unmounted, removed int
 		for _, l := range losses {
 			switch {
 			case !slices.Contains(log.Voters, l.Life):
 			case l.Unmounted:
 				unmounted++
+			case l.Removed:
+				removed++
 			default:
 				destroyed++
 			}
 		}
-		isMajorityGone := 2*destroyed >= len(log.Voters) && 2*(destroyed+unmounted) > len(log.Voters)
+		gone := destroyed + removed
+		isMajorityGone := destroyed+unmounted > 0 && 2*gone >= len(log.Voters) && 2*(gone+unmounted) > len(log.Voters)
 		return isMajorityGone && slices.Contains(log.Voters, losses[len(losses)-1].Life) && writesToSlots(call, &log.Slots)
 	})
 }

@@ -123,4 +123,7 @@ func (s Scenario) applyModifiers(c *harness.Cluster) {
 		a.MostShards = min(s.Shards+1, s.Nodes/2)
 		a.LeastMembers = max(3, s.Nodes-2)
 	}
+	if slices.Contains(s.Modifiers, harness.AutoReplace) {
+		c.KeepReplicasOfInitialMembers()
+	}
 }

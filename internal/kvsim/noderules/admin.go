@@ -36,10 +36,51 @@ var _ = define(harness.AdminRules, harness.Rule{
 	},
 })
 
+var _ = define(harness.AdminRules, harness.Rule{
+	Name: "removal.keeps_half_of_the_voters", Spec: 12, Scenario: "membership", At: harness.AtEntry,
+	Description: "Unless it is forced, no removal leaves a shard log that is not sealed with fewer than half of its voters.",
+	Check: func(_ *harness.Run, o *harness.Observation) error {
+		if !isUnforcedRemoval(o.Entry) || !o.Before.Enables(view.GuardedRemovals) {
+			return nil
+		}
+		for log := range harness.PointersTo(o.Before.Logs) {
+			left := len(slices.DeleteFunc(slices.Clone(log.Voters), o.After.HasEnded))
+			if !log.Dead && !log.Fixed && 2*left < len(log.Voters) {
+				return fmt.Errorf("log entry %d leaves %d of the %d voters of shard %s, and no operator has forced it",
+					o.After.Index, left, len(log.Voters), log.Shard)
+			}
+		}
+		return nil
+	},
+})
+
+// isUnforcedRemoval reports whether an entry may remove a member, although no operator has accepted the loss of its data.
+func isUnforcedRemoval(entry view.Entry) bool {
+	switch e := entry.(type) {
+	case view.Expel, view.Evict, view.Advance:
+		return true
+	case view.Request:
+		reconfigure, _ := e.Operation.(view.Reconfigure)
+		return !reconfigure.Change.Force
+	default:
+		return false
+	}
+}
+
 // IsStaying reports whether an address belongs to a member that is neither draining nor leaving.
 func IsStaying(c *view.Configuration, address string) bool {
 	at := c.MemberAt(address)
 	return at >= 0 && !c.Members[at].Leaving && !c.Members[at].Draining
+}
+
+// lacksHalfOfVoters reports whether an incarnation votes in a shard log of which fewer than half of the voters are up.
+func lacksHalfOfVoters(c *view.Configuration, life view.IncarnationID, down []view.IncarnationID) bool {
+	isDown := func(voter view.IncarnationID) bool {
+		return c.HasEnded(voter) || slices.Contains(down, voter) || c.HasProxy(c.MemberOf(voter))
+	}
+	return slices.ContainsFunc(c.Logs, func(l view.ShardLog) bool {
+		return slices.Contains(l.Voters, life) && 2*len(slices.DeleteFunc(slices.Clone(l.Voters), isDown)) < len(l.Voters)
+	})
 }
 
 // isValidDecision reports whether a decision follows the table in SPEC §16.
@@ -60,7 +101,8 @@ func isValidDecision(d harness.AdminDecision, before, after *view.Configuration)
 		last := hasShard && !slices.ContainsFunc(before.Shard(before.Members[at].Shard).Serving, isOtherLiveOwner)
 		allowed = map[view.Result]bool{
 			view.NotFound: at < 0, view.LastMember: last, view.Busy: at >= 0 && copying,
-			view.Done: at >= 0 && !IsStaying(after, op.Address), view.Unsafe: before.ReplicaCount > 0,
+			view.Done:   at >= 0 && !IsStaying(after, op.Address),
+			view.Unsafe: before.ReplicaCount > 0 || at >= 0 && lacksHalfOfVoters(before, before.Members[at].Life, op.Down),
 		}
 	case view.AddMember:
 		at := before.MemberAt(op.Address)

@@ -157,8 +157,7 @@ var _ = define(harness.MembersRules, harness.Rule{
 // cluster can spare.
 var _ = define(harness.MembersRules, harness.Rule{
 	Name: "settled.evicted_are_replaced", Spec: 12, Scenario: evictionScenario, At: harness.AtSettled, Only: replacesMembers,
-	Description: "An evicted node that runs has started over, unless it has a backup to import. No place stays vacant " +
-		"while there is a spare in its location.",
+	Description: "An evicted node that runs has started over, unless it has a backup to import.",
 	Check: func(r *harness.Run, _ *harness.Observation) error {
 		c := r.Known.Newest
 		if c == nil {
@@ -167,14 +166,6 @@ var _ = define(harness.MembersRules, harness.Rule{
 		for _, s := range r.Servers {
 			if !r.IsDead(s.Index) && c.WasEvicted(s.Life) && s.Machine.Stats().ToRestore == 0 {
 				return fmt.Errorf("%s was evicted and runs again, but has not started over as a spare", r.Names[s.Index])
-			}
-		}
-		for _, place := range c.Vacancies {
-			at := slices.IndexFunc(c.Members, func(m view.Member) bool {
-				return m.Life != 0 && m.Shard == 0 && !m.Leaving && m.Location == place.Location && !r.IsMemberLost(&m)
-			})
-			if at >= 0 && r.CanReplace() {
-				return fmt.Errorf("shard %s has lost a member, but the spare %s has not taken its place", place.Shard, c.Members[at].Address)
 			}
 		}
 		return nil
