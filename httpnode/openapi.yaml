@@ -617,8 +617,9 @@ paths:
       tags: [view]
       summary: Delete a member.
       description: >-
-        Deleting the last member of a shard is rejected with 400. A cluster with a replica count first moves the member's
-        replica, and responds with 409 if the deletion would cost a quorum or a copy.
+        Deleting the last member of a shard is rejected with 400. The response is 409 if fewer than half of the shard's
+        replicas are up, since they may lack committed writes. A cluster with a replica count first moves the member's
+        replica, and also responds with 409 if the deletion would cost a quorum or a copy.
       security: [{secret: [administer]}, {}]
       requestBody: {$ref: "#/components/requestBodies/Member"}
       responses:
