@@ -10,23 +10,28 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/store"
 )
 
 // TestImports gives overlapping backups to some nodes of a new cluster, and crashes nodes and cuts links during the
 // import. In the end every owner must have the newest version of each key in any backup. A deleted key must be
-// absent, unless tombstones are kept.
+// absent, unless tombstones are kept. Keys keep their guards, unless the cluster is held at a release without them.
 func TestImports(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		c := newCluster(rapidTB{t, r}, 0, 0, nil)
 		c.names = []string{"n1", "n2", "n3", "n4"}
 		want, keeps := map[string]core.BackupEntry{}, rapid.Bool().Draw(r, "keep tombstones")
+		maxRelease := rapid.SampledFrom([]release.Number{release.Current, release.OldestPeer}).Draw(r, "release")
 		for _, name := range c.names {
-			c.nodes[name] = &node{name: name, config: core.Config{Address: name, View: c.names, ShardCount: 2, MaxWaiting: 3, KeepTombstones: keeps}}
+			config := core.Config{Address: name, View: c.names, ShardCount: 2, MaxWaiting: 3, KeepTombstones: keeps, MaxRelease: maxRelease}
+			c.nodes[name] = &node{name: name, config: config}
 			var log [][]core.Record
 			for _, saved := range randomBackup(r) {
 				if saved.Time > want[saved.Key].Time {
-					want[saved.Key] = saved
+					imported := saved
+					imported.Guarded = saved.Guarded && maxRelease.Enables(release.Guards)
+					want[saved.Key] = imported
 				}
 				log = append(log, []core.Record{core.ImportRecord(uint64(len(log)+1), &saved)})
 			}
@@ -67,6 +72,7 @@ func randomBackup(r *rapid.T) (saved []core.BackupEntry) {
 		}
 		if s.Deleted = s.Time.Millis()%3 == 0; !s.Deleted {
 			s.Value = fmt.Append(nil, s.Time.Millis())
+			s.Guarded = s.Time.Millis()%2 == 0
 		}
 		saved = append(saved, s)
 	}
@@ -85,6 +91,9 @@ func (c *cluster) wantImported(r *rapid.T, want map[string]core.BackupEntry) {
 			held[v.Key]++
 			if w := want[v.Key]; v.Clock() != w.Time || v.Deleted != w.Deleted || string(v.Value) != string(w.Value) {
 				r.Fatalf("%s has %s=%s at %v, want %s at %v", name, v.Key, v.Value, v.Clock(), w.Value, w.Time)
+			}
+			if v.IsGuarded() != want[v.Key].Guarded {
+				r.Fatalf("%s has %s with a guard: %t", name, v.Key, v.IsGuarded())
 			}
 			return true
 		})

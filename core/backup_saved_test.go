@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"errors"
+	"reflect"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -19,6 +20,21 @@ func TestSavedTimes(t *testing.T) {
 		core.ReadBackupEntry(&r)
 		if err := r.Close(); (err == nil) != good {
 			t.Errorf("time %v: %v", uint64(time), err)
+		}
+	}
+}
+
+func TestSavedFlags(t *testing.T) {
+	for _, want := range []core.BackupEntry{
+		{Key: "k", Time: 1, Deleted: true},
+		{Key: "k", Time: 1, Value: []byte("1"), TTL: 300},
+		{Key: "k", Time: 1, Value: []byte("1"), Guarded: true},
+		{Key: "k", Time: 1, Value: []byte("1"), Guarded: true, TTL: 300},
+	} {
+		r := codec.NewReader(core.AppendBackupEntry(nil, &want))
+		got := core.ReadBackupEntry(&r)
+		if err := r.Close(); err != nil || !reflect.DeepEqual(got, want) {
+			t.Errorf("%+v is read as %+v: %v", want, got, err)
 		}
 	}
 }

@@ -20,11 +20,12 @@ func newClusterWithTwoHops(t *testing.T, adapt func(*core.Config)) (c *cluster, 
 	}
 	c.crash("n1")
 	c.advance(3 * time.Second)
-	c.do("n2", core.Request{Op: wire.OpPut, Key: key, Value: []byte("1"), If: wire.Condition{Asked: true, Not: true}})
+	put := changeRequest(wire.Write{Changes: []wire.Change{{Key: key, Action: wire.Put, Value: []byte("1")}}}) // it sets no guard
+	c.do("n2", put)
 	c.advance(time.Second)
 	c.restart("n1")
 	c.advance(5 * time.Second)
-	c.do("n2", core.Request{Op: wire.OpPut, Key: key, Value: []byte("1"), If: wire.Condition{Asked: true}}) // tells n1 who leads
+	c.do("n2", put) // tells n1 who leads
 	c.advance(time.Second)
 	return c, key
 }

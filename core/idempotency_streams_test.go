@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
 	inner "github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -116,6 +117,21 @@ func TestStreamSpansReshard(t *testing.T) {
 		c.wantWriteStatus("n3", addOnStream(1, keys), wire.StatusReused)
 		c.wantValues(keys, "2")
 	})
+}
+
+// Release 0.7.0 records plain writes on streams too. Their calls may belong to different sessions, so a later call can
+// have the earlier timestamp.
+func TestLaterCallWinsAgainstLaterTimestamp(t *testing.T) {
+	record := func(n int, at hlc.Time) *store.Version {
+		call := inner.StreamCallOf(streamKey(n))
+		content := inner.NewStreamReceipt(call.Number, inner.Receipt{Clock: at, Effect: wire.Effect{Status: wire.StatusCreated}})
+		return &store.Version{Key: call.RecordKey(7), Value: content.Encode(), TTL: 300, Context: causal.Pack(causal.Context{Clock: at})}
+	}
+	first := record(1, hlc.At(epochMillis+200))
+	second := record(2, hlc.At(epochMillis))
+	if store.MergeVersions(first, second) != second || store.MergeVersions(second, first) != second {
+		t.Error("the record of the first call wins")
+	}
 }
 
 // Release 0.5.0 recorded a call on a stream like any other write, and a retry must still find that record.

@@ -16,13 +16,13 @@ func (n *node) format() (format byte) {
 	return format
 }
 
-// Releases before 0.7.0 must reject the records.
+// Releases before 0.8.0 must reject the records.
 func TestFormatOfNewCluster(t *testing.T) {
 	c := newCluster(t, 3, 1, nil)
 	c.advance(3 * time.Second)
 	for _, name := range c.names {
-		if got := c.nodes[name].format(); got != 8 {
-			t.Errorf("the records of %s have format %d, want 8", name, got)
+		if got := c.nodes[name].format(); got != 9 {
+			t.Errorf("the records of %s have format %d, want 9", name, got)
 		}
 	}
 }

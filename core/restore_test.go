@@ -154,7 +154,8 @@ func TestForeignRecords(t *testing.T) {
 	}{
 		{"records without a position", good, 0, "position 0"},
 		{"a position without records", nil, 5, "0 records"},
-		{"another format", change('a', func(r *core.Record) { r.Value = []byte{9} }), n.durable, "format 9"},
+		{"an earlier format", change('a', func(r *core.Record) { r.Value = []byte{7} }), n.durable, "format 7"},
+		{"a later format", change('a', func(r *core.Record) { r.Value = []byte{10} }), n.durable, "format 10"},
 		{"empty key", append(slices.Clone(good), core.Record{}), n.durable, "empty key"},
 		{"unknown kind", append(slices.Clone(good), core.Record{Key: []byte("?"), Value: []byte{1}}), n.durable, "unknown kind"},
 		{"half a life", change('l', func(r *core.Record) { r.Value = r.Value[:20] }), n.durable, "malformed"},

@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"bytes"
+	"reflect"
 	"strconv"
 	"testing"
 
@@ -33,7 +34,7 @@ func drawWrites(t *rapid.T) (writes []store.Version) {
 			v.Deleted = true
 		case 1:
 			v.Value = strconv.AppendUint(nil, n<<20, 10)
-			v.Notes = store.Metadata{Joint: rapid.Uint64Range(0, 2).Draw(t, "joint")}.Encode()
+			v.Notes = store.Metadata{Joint: rapid.Uint64Range(0, 2).Draw(t, "joint"), Guarded: rapid.Bool().Draw(t, "guarded")}.Encode()
 		default:
 			var state merge.State
 			switch here, _ := stores[at].Lookup("k"); {
@@ -83,6 +84,36 @@ func TestJoinInAnyOrder(t *testing.T) {
 		}
 		if !bytes.Equal(encoded[0], encoded[1]) {
 			t.Fatalf("two orders end in %x and %x", encoded[0], encoded[1])
+		}
+	})
+}
+
+func TestGuardKeepsOtherMetadata(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		want := store.Metadata{
+			Joint:    rapid.Uint64().Draw(t, "joint"),
+			Receipts: rapid.SliceOfN(rapid.Byte(), 0, 9).Draw(t, "receipts"),
+			Expires:  rapid.SampledFrom([]hlc.Time{0, hlc.At(5), hlc.EndOf(5)}).Draw(t, "expires"),
+		}
+		dot := causal.Dot{Replica: 1, Seq: 1}
+		v := store.Version{Key: "k", Dot: dot, Value: []byte("1"), Notes: want.Encode()}
+		v.Context = causal.Pack(causal.Context{Epoch: 1, Clock: 1, Vector: causal.Vector{dot}})
+		if want.Expires != 0 {
+			v.TTL = 1
+		}
+		if isFromCommand := want.Expires == hlc.At(5); v.IsGuarded() != isFromCommand {
+			t.Fatalf("without a mark, %+v is guarded: %t", want, v.IsGuarded())
+		}
+		v.Guard()
+		want.Guarded = true
+		r := codec.NewReader(store.AppendVersion(nil, &v))
+		read := store.ReadVersion(&r)
+		got := read.Metadata()
+		if bytes.Equal(got.Receipts, want.Receipts) { // either may be nil
+			got.Receipts = want.Receipts
+		}
+		if err := r.Close(); err != nil || !reflect.DeepEqual(got, want) || !read.IsGuarded() {
+			t.Fatalf("%+v is read as %+v: %v", want, got, err)
 		}
 	})
 }

@@ -65,6 +65,8 @@ func TestListingRoundTrip(t *testing.T) {
 			}
 			if rapid.Bool().Draw(t, "context") {
 				e.Context = causal.Pack(causal.Context{Epoch: 1, Clock: 1, Vector: causal.Vector{e.Dot}})
+			} else if !e.Deleted {
+				e.Guarded = rapid.Bool().Draw(t, "guarded")
 			}
 			want = append(want, e)
 			part = wire.AppendChange(part, &e)

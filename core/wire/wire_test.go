@@ -131,6 +131,7 @@ func bodies() []func(t *rapid.T) wire.Body {
 			}
 			if f.Op.Writes() {
 				f.Time = hlc.Time(rapid.Uint64().Draw(t, "time"))
+				f.Guarded = f.Time != 0 && rapid.Bool().Draw(t, "guarded")
 				if rapid.Bool().Draw(t, "stamped") {
 					f.Shard, f.Sent = 0, wire.StampAt(number(t))
 				}
@@ -393,7 +394,7 @@ func TestRangesAreChecked(t *testing.T) {
 // FuzzDecode checks that Decode never panics, and accepts only canonical encodings.
 func FuzzDecode(f *testing.F) {
 	f.Add(wire.Append(nil, &wire.Message{From: 1, Body: &wire.Hello{Address: "a:1", Challenge: 5, View: []string{"a:1", "b:1"}, ShardCount: 1}}))
-	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut}, &wire.Reply{Status: wire.StatusFound}, &wire.DurabilityReport{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {
+	for _, body := range []wire.Body{&wire.Pull{}, &wire.Forward{Op: wire.OpPut, Time: 1, Guarded: true}, &wire.Reply{Status: wire.StatusFound}, &wire.DurabilityReport{}, &wire.Notice{Stamp: wire.StampAt(1)}, &wire.Release{}} {
 		f.Add(wire.Append(nil, &wire.Message{From: 1, To: 2, Body: body}))
 	}
 	for _, body := range []wire.Body{&wire.LogAppend{Entry: &wire.LogEntry{ID: 1e9 + 1}}, &wire.LogAck{Barrier: 1}, &wire.LogVote{Response: true}} {

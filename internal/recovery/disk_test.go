@@ -165,6 +165,9 @@ func wantKeys(t *testing.T, want string, disks ...*testDisk) (p *Plan) {
 		var got []string
 		err = p.Keys(t.Context(), func(e *core.BackupEntry) error {
 			got = append(got, e.Key+"="+string(e.Value))
+			if e.Guarded {
+				got = append(got, "(guarded)")
+			}
 			return nil
 		})
 		if text := strings.Join(got, " "); err != nil || text != want {

@@ -60,6 +60,19 @@ func TestCountersAndSetsMerge(t *testing.T) {
 		newDisk(c, 3).with(five))
 }
 
+func TestGuardsAreKept(t *testing.T) {
+	c := newCluster(2, 1) // the log is 3
+	applied := write("applied", "1", dot(3, 1), 1)
+	applied.Guard()
+	counter := updated("counter", dot(3, 2), 2, func(s *merge.State, _ merge.Mark) { s.Add(merge.Mark{Author: merge.Decided, Seq: 1}, 5) })
+	logged := write("logged", "1", dot(3, 3), 3)
+	logged.Guard()
+	d := newDisk(c, 1).with(applied, counter, write("plain", "1", dot(1, 1), 1)).logged(logged)
+	r := core.ImportRecord(1, &core.BackupEntry{Key: "imported", Value: []byte("1"), Time: hlc.At(2000), Guarded: true})
+	d.records[string(r.Key)] = r.Value
+	wantKeys(t, "applied=1 (guarded) counter=5 (guarded) imported=1 (guarded) logged=1 (guarded) plain=1", d)
+}
+
 func TestCollectedTombstones(t *testing.T) {
 	c := newCluster(3, 1)
 	old := func() *testDisk { return newDisk(c, 1).with(write("k", "1", dot(1, 1), 1)) }

@@ -214,7 +214,7 @@ func (e *evaluation) keepOutcome(d hidden.Decision, account store.Account) {
 	value := hidden.AppendDecision(nil, &d)
 	call := hidden.StreamCallOfDecision(d.Attempt.Decision)
 	if call.Exists() {
-		// It is written even if it loses against a later call, whose record may be a plain write that only this node has.
+		// It is written even if it loses against a later call, whose record release 0.7.0 may have left on this node alone.
 		e.keepOnStream(call, hidden.StreamRecord{Number: call.Number, IsTransaction: true, Result: value}, account)
 		return
 	}

@@ -42,7 +42,7 @@ func (e *evaluation) noteSender() {
 	names := hidden.NamesOf(current)
 	ttl := TTLOf(e.in.Limits.RepeatWindow)
 	validUntil := afterSeconds(max(e.time, e.start()), ttl)
-	// The next leader may not have a version that a plain write has made.
+	// The next leader may not have a version that a plain write of release 0.7.0 has made.
 	if names.Covers(s.Name, validUntil) && current.Dot.Replica == e.in.Next.Replica {
 		return
 	}
