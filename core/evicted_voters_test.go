@@ -39,14 +39,14 @@ func (c *cluster) wantVote(name string) {
 }
 
 func TestOneOfThreeVotersIsEvictedOnlyWithASpare(t *testing.T) {
-	c := newReplacingCluster(t, 3, 0, nil)
-	c.crash("n3")
+	c := newReplacingCluster(t, 2, 1, nil)
+	c.crash("n2")
 	c.advance(3 * replaceAfter)
 	c.wantMembers("n1", "n1:1 n2:1 n3:1")
-	c.wantProblem("n3 has been down for more than 10s, but cannot be removed: shard 1 would have fewer than 3 replicas")
+	c.wantProblem("n2 has been down for more than 10s, but cannot be removed: the cluster would have too few voters")
 	c.addSpare("n4")
 	c.advance(2 * replaceAfter)
-	c.wantMembers("n1", "n1:1 n2:1 n4:1")
+	c.wantMembers("n1", "n1:1 n3:1 n4:0")
 	c.wantProblem("")
 	c.wantVote("n4")
 }
