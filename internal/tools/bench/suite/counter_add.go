@@ -70,7 +70,7 @@ func (a *serverSideCounter) increment() (bool, error) {
 		return err == nil, err
 	}
 	if a.request == nil {
-		a.request = rawRequest("POST", a.path, "", body)
+		a.request = rawRequest("POST", a.path+"?w=1", "", body)
 	}
 	err := a.classifyWriteError(a.roundTripWithTimeout(a.request))
 	return err == nil, err
