@@ -7,12 +7,17 @@ import (
 
 	"github.com/sequitur-kv/sequitur/core/codec"
 	"github.com/sequitur-kv/sequitur/core/forming"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 )
 
 func (cs *clusterSeeker) persistIncarnation() {
 	cs.incarnationUnsaved = false
-	cs.addRecord(recordFormat, nil, formatRecord().Value)
+	format := uint64(OldestRecordFormat)
+	if cs.configuration.Enables(release.Guards) || cs.imports.inProgress { // imports may be guarded
+		format = RecordFormat
+	}
+	cs.addRecord(recordFormat, nil, codec.AppendUint(nil, format))
 	cs.incarnationSavedAt = cs.addRecord(recordIncarnation, nil, append(codec.AppendFixed64(nil, uint64(cs.identity.Life)), cs.identity.Key[:]...))
 }
 
