@@ -105,7 +105,8 @@ func routeShapes(size int) map[string]routeRow {
 		"POST " + keyPathPrefix + "*key": {size, []shape{
 			{name: "duplicate insertions", body: `{"insert":` + zeros + `}`, status: 201, factor: 2},
 			{name: "oversized set", body: `{"insert":` + numbers + `}`, status: 409, factor: 3},
-			{name: "largest set", body: `{"insert":[` + sequence("%d", maxSetBytes) + `]}`, status: 201, factor: 48},
+			{name: "largest plain set", query: "w=1", body: `{"insert":[` + sequence("%d", maxSetBytes) + `]}`, status: 201, factor: 48},
+			{name: "largest set", body: `{"insert":[` + sequence("%d", maxSetBytes) + `]}`, status: 201, factor: 60},
 			{name: "short duplicates", body: `{"insert":[` + sequence("0", maxSetBytes-2) + `]}`, status: 201, factor: 48},
 			{name: "removals", body: `{"remove":` + numbers + `}`, status: 201, factor: 16},
 			{name: "too many elements", body: `{"insert":` + zeros + `,"remove":` + zeros + `}`, status: 413, factor: 2},
@@ -272,7 +273,8 @@ func TestAllocationsOfResponses(t *testing.T) {
 		{"GET", keyPathPrefix + "a", "", "", 200, 0},
 		{"GET", bytesPathPrefix + "file", "", "", 200, 0},
 		{"PUT", keyPathPrefix + "a", `{"value":1}`, `"other"`, 412, 0},
-		{"POST", keyPathPrefix + "a", `{"add":1}`, "", 409, 1},
+		{"POST", keyPathPrefix + "a?w=1", `{"add":1}`, "", 409, 1},
+		{"POST", keyPathPrefix + "a", `{"add":1}`, "", 409, 2}, // the coordinator encodes the outcome of a command again
 		{"GET", listingPath + "?key=a&key=b", "", "", 200, 2},
 		{"GET", listingPath + "?values=true", "", "", 200, 2},
 	} {

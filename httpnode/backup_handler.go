@@ -61,12 +61,12 @@ func (b *backupHandler) serveBackup(w http.ResponseWriter, r *http.Request, _ ht
 		writeUnavailable(w, r, "This node cannot read the value of "+words.Counted(s.Unreadable, "key")+"; kvnode status shows the remedy")
 		return
 	}
-	release, ok := b.busy.tryAcquire(r)
+	leave, ok := b.busy.tryAcquire(r)
 	if !ok {
 		writeUnavailable(w, r, "Another backup of this node is in progress; try again later")
 		return
 	}
-	defer release()
+	defer leave()
 	ctx, done := b.node.guard.ContextWhileAuthorized(r, auth.Read, "")
 	defer done()
 	var writer *backup.Writer
@@ -103,8 +103,8 @@ func (b *backupHandler) backupHeader(position core.Position) backup.Header {
 		Address: b.node.Address(), Epoch: s.epoch, Position: uint64(position), Time: time.Now().UTC().Truncate(time.Millisecond),
 		Expected: s.Keys + s.Tombstones + s.ToRestore - s.Restored,
 	}
-	c := b.node.engine.currentConfiguration()
-	header.WithGuards = c == nil || c.Enables(release.Guards) // a node without a cluster may have guarded imports
+	// A node without a cluster may have guarded imports.
+	header.WithGuards = s.configuration == nil || s.configuration.Enables(release.Guards)
 	if s.cluster != 0 {
 		header.Cluster = fmt.Sprintf("%016x", uint64(s.cluster))
 	}

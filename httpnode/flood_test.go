@@ -313,7 +313,7 @@ func TestFloodAtOwner(t *testing.T) {
 		s.Net.SetLink(owners[1].Address(), owners[0].Address(), held)
 		var tokens []string
 		for i, owner := range owners {
-			tokens = append(tokens, tokenOf(t, do(owner.Handler(), "PUT", keyPathPrefix+key, fmt.Sprintf(`{"value":%d}`, i))))
+			tokens = append(tokens, tokenOf(t, do(owner.Handler(), "PUT", keyPathPrefix+key+"?w=1", fmt.Sprintf(`{"value":%d}`, i))))
 		}
 		body := `{"value":"` + strings.Repeat("v", 4<<10) + `","causal-metadata":"` + strings.Join(tokens, ",") + `"}`
 		var floods []*flood

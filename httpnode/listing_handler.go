@@ -268,12 +268,21 @@ func (h *listHandler) servePage(w http.ResponseWriter, r *http.Request, q pageQu
 	case q.Keys != nil && b.torn:
 		writeUnavailable(w, r, "A consistent snapshot of these keys is not available: a node is behind the others; try again later")
 	case b.torn && !q.Partial:
-		writeUnavailable(w, r, "A consistent page is not available: a node is behind the others, or the keys change too fast. "+
-			"Try again later or with a lower limit, or send partial=true to accept a torn page")
+		writeUnavailable(w, r, explainTornPage(q.quorum))
 	default:
 		session.setResponseCookie(w, r, b.token)
 		h.writePage(w, b)
 	}
+}
+
+// explainTornPage returns the error text for a torn page. A quorum read ignores partial=true, so it is not suggested there.
+func explainTornPage(isQuorumRead bool) string {
+	const text = "A consistent page is not available: a node is behind the others, or the keys change too fast. " +
+		"Try again later or with a lower limit"
+	if isQuorumRead {
+		return text
+	}
+	return text + ", or send partial=true to accept a torn page"
 }
 
 // readCausalMetadata returns the request's causal-metadata, and parses the other fields of the body into opts. If the
@@ -340,7 +349,7 @@ func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {
 	if b.query.quorum {
 		out = append(out, committedField...)
 	}
-	if b.torn || b.query.Partial {
+	if b.query.Partial {
 		out = append(out, `,"torn":true`...)
 	}
 	if b.more {

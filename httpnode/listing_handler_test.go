@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/page"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
@@ -98,6 +99,34 @@ func TestListing(t *testing.T) {
 			wantJSON(t, do(n.Handler(), "GET", listingPath+test.query, ""), test.status, test.want)
 		})
 	}
+}
+
+// TestTornPage lists a value that depends on a write in the other shard, whose replica never gets that write.
+func TestTornPage(t *testing.T) {
+	photo := causal.Dot{Replica: 1, Seq: 2}
+	album := causal.Dot{Replica: 3, Seq: 1}
+	var token []byte
+	m := listingMachine(nil, func(id shard.ID, l *wire.Listing) *core.Response {
+		response := &core.Response{Status: wire.StatusAnswered}
+		switch {
+		case l.Since != nil:
+			response.Status = wire.StatusUnsatisfied
+		case id == 1:
+			response.Have = causal.AppendVector(nil, causal.Vector{{Replica: photo.Replica, Seq: photo.Seq - 1}})
+		case id == 2:
+			response.Have = causal.AppendVector(nil, causal.Vector{album})
+			response.Value = wire.AppendEntry(nil, "album", []byte("1"), 0)
+			response.Token = token
+		}
+		response.Value = wire.AppendPartEnd(response.Value, "album", true)
+		return response
+	})
+	token, _ = m.configuration.Tokens.Append(nil, nil, causal.Context{Epoch: 1, Clock: 9, Vector: causal.Vector{photo, album}})
+	h := fakeNode(t, m, Config{}).Handler()
+	const path = listingPath + "?values=true"
+	wantStatusAndText(t, do(h, "GET", path, ""), 503, `or send partial=true to accept a torn page","code":"unavailable"`)
+	wantStatusAndText(t, do(h, "GET", path+"&partial=true", ""), 200, `"entries":[{"key":"album","value":1}],"torn":true`)
+	wantStatusAndText(t, do(h, "GET", path+"&partial=true&quorum=true", ""), 503, `with a lower limit","code":"unavailable"`)
 }
 
 func TestDirectoryWithoutValues(t *testing.T) {

@@ -81,7 +81,9 @@ paths:
       description: >-
         Options of other stores for conditions, replication or expiry, such as `nx`, `acks` or `ex`,
         are rejected with 400. A conditional write and `keep-ttl` require a quorum and the read
-        permission.
+        permission. Without options, the write waits for a majority of the replicas; see `confirmed`.
+        Once a command has changed a key based on its state, the key is guarded: until it is deleted or
+        expires, every write of it requires a quorum.
       security: [{secret: [write]}, {}]
       parameters: &putParameters
         - $ref: "#/components/parameters/W"
@@ -126,6 +128,7 @@ paths:
       operationId: deleteKey
       tags: [keys]
       summary: Delete a key.
+      description: It waits for replicas, or requires a quorum, like `putKey`.
       security: [{secret: [write]}, {}]
       parameters: &deleteParameters
         - $ref: "#/components/parameters/W"
@@ -165,7 +168,7 @@ paths:
       description: >-
         The body has one action: `add`; `insert` and `remove`; `touch` or `lease` with `ttl`; `wait`; or
         `leave`. Unknown fields and parameters are rejected with 400. The request also requires the read
-        permission.
+        permission, and a quorum unless `w` asks for a plain write.
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
@@ -304,8 +307,8 @@ paths:
           in: query
           x-only: page
           description: >-
-            Also read from replicas that may lack writes because their disk or memory is full. The page is marked as
-            torn. Ignored with a quorum.
+            Accept a page that may not be causally consistent, which otherwise gets 503. Also read from replicas that
+            may lack writes because their disk or memory is full. The page is marked as torn. Ignored with a quorum.
           schema: {type: boolean}
         - {name: after, in: query, x-only: page, description: Return only keys after this one., schema: {type: string}}
         - name: after-prefix
@@ -401,7 +404,8 @@ paths:
         Either all changes are applied or none. The size limit of one value applies to all their
         values together. Unknown fields and parameters are rejected with 400. A key that is only
         checked requires the read permission. A conditional write, a counter, a set, a lease, `touch`
-        or `keep-ttl` requires both the read and the write permission.
+        or `keep-ttl` requires both the read and the write permission. A transaction requires a quorum
+        unless `w` asks for a plain write.
       security: [{secret: [write]}, {}]
       parameters:
         - $ref: "#/components/parameters/W"
@@ -1077,7 +1081,8 @@ paths:
         - name: Prefer
           in: header
           description: >-
-            With idempotency-records and without a prefix, the stream includes those records and has format 4.
+            With idempotency-records and without a prefix, the stream includes those records and the guards of keys. It
+            has format 5, or format 4 until the cluster is upgraded to 0.8.0.
           schema: {type: string}
       responses:
         "200":
@@ -1166,7 +1171,8 @@ components:
         Identifies a write, so that it can be retried safely: 1 to 255 printable ASCII characters,
         optionally in double quotes. A retry by the same client at any node within
         `repeat-window-seconds` gets the original response. A key that begins with `sequitur-auto-` is
-        kept for at most 5 minutes.
+        kept for at most 5 minutes. A write with a key requires a quorum. Only a key with that prefix is ignored
+        in an unconditional PUT or DELETE that has `w=1` or `w=local`, and not `quorum=true`.
       schema: {type: string, minLength: 1, maxLength: 257}
     Deadline:
       name: Sequitur-Deadline
@@ -1217,7 +1223,9 @@ components:
       description: The response is replayed from an earlier request with the same `Idempotency-Key`.
       schema: {type: string, enum: ["true"]}
     NoQuorum:
-      description: The node sees no quorum of a shard that it has read, so another node may have newer values.
+      description: >-
+        The node sees no quorum of a shard that it has read, so another node may have newer values. In the response to
+        a write, it means the same as `"confirmed":false`.
       schema: {type: string, enum: [none]}
     Leader:
       description: >-
@@ -1291,6 +1299,7 @@ components:
     Written:
       description: The value was written. The status is 201 if the key is new.
       headers:
+        Sequitur-Quorum: {$ref: "#/components/headers/NoQuorum"}
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
         Sequitur-Revision: {$ref: "#/components/headers/Revision"}
@@ -1311,6 +1320,7 @@ components:
     Deleted:
       description: The key existed and was deleted.
       headers:
+        Sequitur-Quorum: {$ref: "#/components/headers/NoQuorum"}
         X-Causal-Metadata: {$ref: "#/components/headers/Token"}
         ETag: {$ref: "#/components/headers/ETag"}
         Sequitur-Revision: {$ref: "#/components/headers/Revision"}
@@ -1435,7 +1445,12 @@ components:
     ShardId: {type: string, pattern: "^[1-9][0-9]*$"}
     Expires: {type: string, format: date-time, description: When the key expires. Absent if it never does.}
     TTL: {type: integer, minimum: 1, maximum: 4294967295, description: The time to live of the key in seconds.}
-    W: {type: string, enum: ["1", local, majority, all], description: How many replicas must have the write before the response.}
+    W:
+      type: string
+      enum: ["1", local, majority, all]
+      description: >-
+        How many replicas must have the write before the response. With `1`, or another value and `quorum=false`, a
+        POST is a plain write, unless it has an `Idempotency-Key`, depends on a key's state, or writes a guarded key.
     Quorum:
       type: boolean
       description: >-
@@ -1448,8 +1463,13 @@ components:
       type: boolean
       description: >-
         Whether a quorum committed the write. If false, it is only as durable as a plain write. A PUT
-        or DELETE has this field only if it has an `Idempotency-Key`, `quorum=true`, `keep-ttl`,
-        `if-revision` or `previous`. A read has it only with `quorum=true`.
+        or DELETE has this field only if it is true, and a read only with `quorum=true`.
+    Confirmed:
+      type: boolean
+      const: false
+      description: >-
+        Present if a PUT or DELETE without options has taken effect, but is not known to be on the disks of a majority
+        of the replicas. It can be lost.
     Until: {type: string, format: date-time, description: "A deadline. A write whose last byte arrives later is rejected with 503 and has no effect."}
     Amount:
       type: integer
@@ -1578,6 +1598,7 @@ components:
         needs: {type: string, enum: [quorum, release], description: The unmet requirement of this write.}
         key: {$ref: "#/components/schemas/Key"}
         committed: {$ref: "#/components/schemas/Committed"}
+        confirmed: {$ref: "#/components/schemas/Confirmed"}
         results: {type: array, items: {$ref: "#/components/schemas/Result"}}
         removed: {$ref: "#/components/schemas/Removed"}
         previous: {$ref: "#/components/schemas/PreviousValue"}
@@ -1605,6 +1626,7 @@ components:
         message: {$ref: "#/components/schemas/Message"}
         replaced: {type: boolean}
         committed: {$ref: "#/components/schemas/Committed"}
+        confirmed: {$ref: "#/components/schemas/Confirmed"}
         value: {description: The new value of a counter or a lease.}
         removed: {$ref: "#/components/schemas/Removed"}
         previous: {$ref: "#/components/schemas/PreviousValue"}
@@ -1632,6 +1654,7 @@ components:
         message: {$ref: "#/components/schemas/Message"}
         doesExist: {type: boolean, const: true}
         committed: {$ref: "#/components/schemas/Committed"}
+        confirmed: {$ref: "#/components/schemas/Confirmed"}
         previous: {$ref: "#/components/schemas/PreviousValue"}
         shard-id: {$ref: "#/components/schemas/ShardId"}
         causal-metadata: {$ref: "#/components/schemas/Token"}
@@ -1646,7 +1669,7 @@ components:
         prefixes: {type: array, items: {$ref: "#/components/schemas/Key"}, description: The children of a listing with `delimiter`.}
         next: {type: string, description: The path of the next page. Even a short or empty page may have one.}
         committed: {$ref: "#/components/schemas/Committed"}
-        torn: {type: boolean, description: The page may not be causally consistent.}
+        torn: {type: boolean, description: "The page may not be causally consistent. Requires `partial=true`."}
         causal-metadata: {$ref: "#/components/schemas/Token"}
     Entry:
       type: object

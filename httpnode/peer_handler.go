@@ -8,8 +8,8 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/sequitur-kv/sequitur/core/release"
-	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/migrate"
 )
 
 // connectEngineAndTransport creates the engine, the peer transport and the receiver, and wires them together.
@@ -55,7 +55,7 @@ func (e *engine) updatePeers() {
 		members[i] = configuration.Members[i].Address
 	}
 	e.setPeers(members)
-	e.setMinRelease(oldestPeerIn(configuration))
+	e.setMinRelease(migrate.OldestPeer(configuration.MinRelease))
 	e.checkPlacement(configuration)
 }
 
@@ -90,15 +90,6 @@ func (e *engine) haltAsClone(peer string) {
 	defer e.mu.Unlock()
 	e.halt(fmt.Errorf("httpnode: this node is a clone: %s reaches another process at %s, which has a copy of the same data directory. "+
 		"To add a node, give it its own address and an empty directory", peer, e.address))
-}
-
-// oldestPeerIn returns the oldest release that a member of c may run. Release 0.7.0 acts like an earlier one until the
-// cluster is upgraded, so it cannot be a peer before that.
-func oldestPeerIn(c *view.Configuration) release.Number {
-	if c.AwaitsUpgrade() {
-		return release.Current
-	}
-	return c.MinRelease
 }
 
 // memberSoftwareVersion returns the software version that a cluster member runs: the release number, "earlier" for a

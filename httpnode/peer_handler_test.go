@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/base/logbuf"
@@ -73,6 +74,25 @@ func TestPeerOtherVersion(t *testing.T) {
 	logbuf.Drain(n.logger)
 	if got := lines.count("run the same release"); got != 2 {
 		t.Errorf("logged %d times, want once for each peer: %s", got, lines.text.String())
+	}
+}
+
+// TestPeerOfLastRelease checks that a node of release 0.7.0 is a peer only in a cluster with that minimum release.
+func TestPeerOfLastRelease(t *testing.T) {
+	frame, _ := peers.AppendFrame(nil, heartbeat(1))
+	for minimum, isAccepted := range map[release.Number]bool{0: false, release.V060: false, release.V070: true, release.V080: false} {
+		m := &fakeMachine{configuration: bootstrapConfig(1, testAddress, "b:1")}
+		m.configuration.MinRelease = minimum
+		h := fakeNode(t, m, Config{}).Handler()
+		send := func(runs release.Number) *httptest.ResponseRecorder {
+			return do(h, "POST", peers.Path, string(frame), peers.FromHeader, "b:1", peers.ReleaseHeader, runs.String())
+		}
+		wantStatusAndText(t, send(release.Current), http.StatusNoContent, "")
+		if isAccepted {
+			wantStatusAndText(t, send(release.V070), http.StatusNoContent, "")
+		} else {
+			wantStatusAndText(t, send(release.V070), http.StatusBadRequest, "needs 0.8.0 or later")
+		}
 	}
 }
 

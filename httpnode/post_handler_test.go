@@ -52,16 +52,16 @@ func TestWritesSentToMachine(t *testing.T) {
 			{Key: "x", Action: wire.Amend, Insert: byteTexts(`"a, b]"`, `{"c":[1,2]}`, "null"), Remove: byteTexts("[]")}}}},
 		{"POST", keyX, `{"insert":[ ]}`, nil, wire.Write{Changes: changes{{Key: "x", Action: wire.Amend}}}},
 		{"POST", keyX + "?ttl=10", `{"lease":{ "a": 1 }}`, nil, wire.Write{Changes: changes{{Key: "x", Action: wire.Acquire, Value: []byte(`{"a":1}`), TTL: 10}}}},
-		{"PUT", keyX + "?w=1", `{"value": [ 1 ],"ttl":5}`, id, wire.Write{ID: "7f", Alone: true, Changes: changes{{Key: "x", Action: wire.Put, Value: []byte("[1]"), TTL: 5}}}},
+		{"PUT", keyX + "?w=1", `{"value": [ 1 ],"ttl":5}`, id, wire.Write{ID: "7f", Changes: changes{{Key: "x", Action: wire.Put, Value: []byte("[1]"), TTL: 5}}}},
 		{"DELETE", keyX, ``, append([]string{ifMatch, "*"}, id...), wire.Write{ID: "7f", Changes: changes{{Key: "x", Action: wire.Delete, If: wire.Condition{Asked: true}}}}},
 		{"POST", listingPath, plain, id, wire.Write{ID: "7f", Changes: both}},
 		{"POST", listingPath + "?w=1", plain, nil, wire.Write{Alone: true, Changes: both}},
-		{"POST", listingPath + "?quorum=true", plain, nil, wire.Write{RequireQuorum: true, Changes: both}},
+		{"POST", listingPath + "?quorum=true", plain, nil, wire.Write{Changes: both}},
 		{"POST", listingPath + "?quorum=false&w=1", plain, nil, wire.Write{Alone: true, Changes: both}},
-		{"POST", listingPath + "?w=all", `{"quorum":true,` + plain[1:], id, wire.Write{ID: "7f", RequireQuorum: true, Changes: both}},
-		{"POST", keyX + "?Quorum=True", `{"add":1,"quorum":null}`, nil, wire.Write{RequireQuorum: true, Changes: add}},
-		{"PUT", keyX, `{"value":1,"quorum":true}`, nil, wire.Write{RequireQuorum: true, Changes: changes{{Key: "x", Action: wire.Put, Value: []byte("1")}}}},
-		{"DELETE", keyX + "?quorum=true", ``, nil, wire.Write{RequireQuorum: true, Changes: changes{{Key: "x", Action: wire.Delete}}}},
+		{"POST", listingPath + "?w=all", `{"quorum":true,` + plain[1:], id, wire.Write{ID: "7f", Changes: both}},
+		{"POST", keyX + "?Quorum=True", `{"add":1,"quorum":null}`, nil, wire.Write{Changes: add}},
+		{"PUT", keyX, `{"value":1,"quorum":true}`, nil, wire.Write{Changes: changes{{Key: "x", Action: wire.Put, Value: []byte("1")}}}},
+		{"DELETE", keyX + "?quorum=true", ``, nil, wire.Write{Changes: changes{{Key: "x", Action: wire.Delete}}}},
 		{"POST", listingPath, list(
 			`{"key":{"url":"%FF"}, "if-value": { "a": [ 2 ] }, "if-lease":7}`,
 			`{"key":"a","value":{ "b": 1 },"ttl":9,"if-none-match":"*"}`,
@@ -216,9 +216,6 @@ func TestBadWrites(t *testing.T) {
 	refused(400, "quorum is given twice", "POST", keyX+"?quorum=true", `{"add":1,"quorum":false}`)
 	refused(400, "cannot be combined with w=1", "PUT", keyX, `{"value":1,"quorum":true,"w":1}`, idempotencyKeyHeader, "1")
 	refused(400, `"quorum" is not a field of a change`, "POST", listingPath, list(`{"key":"a","value":1,"quorum":true}`))
-	refused(400, "so omit w", "POST", keyX+"?w=1", `{"add":1}`, idempotencyKeyHeader, "1")
-	refused(400, "so omit w", "PUT", keyX, `{"value":1,"w":1}`, idempotencyKeyHeader, "1", ifMatch, "*")
-	refused(400, "so omit w", "POST", listingPath+"?w=1", list(one, `{"key":"b","value":1}`), idempotencyKeyHeader, "1")
 
 	for _, method := range []string{"GET", "PUT", "DELETE", "POST"} {
 		refused(400, reservedKeyMessage, method, keyPathPrefix+hidden, `{"value":1}`)

@@ -219,19 +219,24 @@ func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, req
 	if e.requireQuorum {
 		opts.quorum, opts.hasCopies = true, opts.copies != core.CopiesOne
 	}
-	request.Copies, request.Quorum = opts.copies, opts.quorum && !opts.op.Writes()
-	isReset := opts.op == wire.OpPut || opts.op == wire.OpDelete
-	if !isReset || opts.quorum || opts.cond.Asked || opts.readsKey() {
-		return
-	}
-	// The clients of release 0.7.0 add a key to the writes that they want to be plain.
-	staysNearby := opts.hasCopies && (opts.copies == core.CopiesOne || opts.copies == core.CopiesLocal)
-	if staysNearby && strings.HasPrefix(opts.id, wire.GeneratedIDPrefix) {
+	if opts.hasIgnoredKey() {
 		opts.id = ""
 	}
-	if !opts.hasCopies && opts.id == "" {
+	request.Copies, request.Quorum = opts.copies, opts.quorum && !opts.op.Writes()
+	if opts.isUnconditionalPutOrDelete() && !opts.quorum && !opts.hasCopies && opts.id == "" {
 		request.Copies = core.CopiesDefault
 	}
+}
+
+func (opts *requestOptions) isUnconditionalPutOrDelete() bool {
+	return (opts.op == wire.OpPut || opts.op == wire.OpDelete) && !opts.cond.Asked && !opts.readsKey()
+}
+
+// hasIgnoredKey reports whether the request has a generated idempotency key, and asks for a plain write with w=1 or
+// w=local. The clients of release 0.7.0 send such requests, and the key would turn them into commands.
+func (opts *requestOptions) hasIgnoredKey() bool {
+	staysNearby := opts.hasCopies && (opts.copies == core.CopiesOne || opts.copies == core.CopiesLocal)
+	return staysNearby && !opts.quorum && opts.isUnconditionalPutOrDelete() && strings.HasPrefix(opts.id, wire.GeneratedIDPrefix)
 }
 
 // readTokens returns the tokens in the body, query, headers and cookies of r. It must be called after the body and the

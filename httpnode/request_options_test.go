@@ -13,6 +13,7 @@ import (
 func TestRequestOptions(t *testing.T) {
 	const (
 		one, half, all = core.CopiesOne, core.CopiesMajority, core.CopiesAll
+		usual          = core.CopiesDefault
 		noCondition    = " is not supported; use the header If-Match or If-None-Match, or if-revision, for a conditional write, " +
 			"and previous=true for the replaced value. Nothing was written"
 		useW   = " is not supported; use quorum=true for a linearizable write, or w=majority or w=all to wait for more replicas. Nothing was written"
@@ -25,7 +26,7 @@ func TestRequestOptions(t *testing.T) {
 		ttl                 uint32
 		tokens, problem     string
 	}{
-		{"PUT", "ttl=5", `{"value":1}`, nil, one, 5, "", ""},
+		{"PUT", "ttl=5", `{"value":1}`, nil, usual, 5, "", ""},
 		{"PUT", "TTL=5&W=ALL", `{"value":1}`, nil, all, 5, "", ""},
 		{"PUT", "", `{"value":1,"w":"majority","Ttl":5}`, nil, half, 5, "", ""},
 		{"PUT", "ttl=5&w=1", `{"value":1,"W":1,"ttl":5.0}`, nil, one, 5, "", ""},
@@ -33,14 +34,14 @@ func TestRequestOptions(t *testing.T) {
 		{"DELETE", "", `{"w":"All"}`, nil, all, 0, "", ""},
 		{"GET", "causal-metadata=A&causal-metadata=B", ``, []string{tokenHeader, "C"}, one, 0, "C,A,B", ""},
 		{"GET", "causal-metadata=A", `{"causalMetadata":"B"}`, nil, one, 0, "B", ""},
-		{"PUT", "causal_metadata=A", `{"value":1}`, nil, one, 0, ",A", ""},
+		{"PUT", "causal_metadata=A", `{"value":1}`, nil, usual, 0, ",A", ""},
 		// Options that do not apply to the request are ignored.
 		{"PUT", "v=3&pretty&timeout=5", `{"value":1,"flags":0,"metadata":{"nx":true},"type":"string","a-name-that-is-longer-than-all-others":1}`,
-			[]string{"If-Modified-Since", "x", "If-Range", "x", "Cache-Control", "no-cache"}, one, 0, "", ""},
+			[]string{"If-Modified-Since", "x", "If-Range", "x", "Cache-Control", "no-cache"}, usual, 0, "", ""},
 		{"GET", "w=9&ttl=x&nx=1&%zz", `{"ttl":"x","w":[],"cas":1}`, []string{"If-None-Match", `"x"`, "If-Match", "*"}, one, 0, "", ""},
-		{"DELETE", "ttl=5", `{"value":1,"ttl":0,"expires":"x"}`, nil, one, 0, "", ""},
+		{"DELETE", "ttl=5", `{"value":1,"ttl":0,"expires":"x"}`, nil, usual, 0, "", ""},
 
-		{"PUT", "Until=2999-01-31T12:00:00%2B01:00", `{"value":1,"until":"2999-01-31T12:00:00Z"}`, nil, one, 0, "", ""},
+		{"PUT", "Until=2999-01-31T12:00:00%2B01:00", `{"value":1,"until":"2999-01-31T12:00:00Z"}`, nil, usual, 0, "", ""},
 		{"GET", "until=x", ``, nil, one, 0, "", ""},
 
 		{"PUT", "until=soon", `{"value":1}`, nil, 0, 0, "", "until is \\\"soon\\\"; a time such as 2026-01-31T12:00:00Z is expected"},

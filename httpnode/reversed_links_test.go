@@ -36,7 +36,7 @@ func TestReversedLinks(t *testing.T) {
 					links = append(links, link)
 				}
 				for _, n := range nodes { // the write is acknowledged before any node has noticed the fault
-					if w := do(n.Handler(), "PUT", keyPathPrefix+n.Address(), `{"value":1}`); w.Code != http.StatusCreated {
+					if w := do(n.Handler(), "PUT", keyPathPrefix+n.Address()+"?w=1", `{"value":1}`); w.Code != http.StatusCreated {
 						t.Fatalf("a plain write: %d %s", w.Code, w.Body)
 					}
 				}

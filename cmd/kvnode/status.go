@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/base/errno"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -92,7 +93,7 @@ type clusterStatus struct {
 
 	PlacementRisks  []string `json:"placement-risks,omitempty"`
 	PlacementAdvice string   `json:"placement-advice,omitempty"`
-	MinRelease      string   `json:"min-release,omitempty"`       // according to the first node that reports one
+	MinRelease      string   `json:"min-release,omitempty"`       // according to the node that knows the most; see compareReleases
 	UpgradeWaitsFor []string `json:"upgrade-waits-for,omitempty"` // likewise
 
 	LastBackup time.Time `json:"last-backup,omitzero"` // the newest that any node reports
@@ -194,11 +195,11 @@ func fetchClusterStatus(ctx context.Context, nc *nodeClient, address string) (*c
 // not agree on the membership.
 func (s *clusterStatus) aggregateNodeReports() {
 	missing := make(map[string]uint64)
+	var newest httpnode.Status
 	for i := range s.Nodes {
 		if status := s.Nodes[i].Status; status != nil {
-			if s.MinRelease == "" {
-				s.MinRelease = status.MinRelease
-				s.UpgradeWaitsFor = status.UpgradeWaitsFor
+			if compareReleases(status, &newest) > 0 {
+				newest = *status
 			}
 			if status.LastBackup.After(s.LastBackup) {
 				s.LastBackup = status.LastBackup
@@ -209,6 +210,8 @@ func (s *clusterStatus) aggregateNodeReports() {
 			}
 		}
 	}
+	s.MinRelease = newest.MinRelease
+	s.UpgradeWaitsFor = newest.UpgradeWaitsFor
 	for i := range s.Nodes {
 		node := &s.Nodes[i]
 		node.Missing = missing[node.Address]
@@ -219,6 +222,15 @@ func (s *clusterStatus) aggregateNodeReports() {
 	}
 	slices.SortStableFunc(s.Nodes, func(a, b nodeStatus) int { return cmp.Compare(a.shardSortKey(), b.shardSortKey()) })
 	s.Problems = append(mergeProblems(s.Nodes), slices.Concat(settingProblems(s.Nodes), upgradeProblems(s.Nodes))...)
+}
+
+// compareReleases orders reports by how much they know of an upgrade. A node of the earlier release waits for none, and
+// one that has missed the upgrade reports the earlier minimum.
+func compareReleases(a, b *httpnode.Status) int {
+	return cmp.Or(
+		cmp.Compare(release.Parse(a.MinRelease), release.Parse(b.MinRelease)),
+		cmp.Compare(release.Parse(a.Release), release.Parse(b.Release)),
+	)
 }
 
 // shardSortKey returns the key that sorts nodes by shard.

@@ -17,6 +17,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
+	"github.com/sequitur-kv/sequitur/internal/migrate"
 )
 
 // shouldUseColor reports whether to color the output: only on a terminal, and not if NO_COLOR is set or TERM is dumb.
@@ -105,8 +106,8 @@ func (s *clusterStatus) upgradeWarnings() (warnings []string) {
 	}
 	oldest := release.Parse(s.MinRelease)
 	isCurrent := func(n nodeStatus) bool { return release.Parse(n.Release) == release.Current }
-	if oldest != 0 && oldest < release.OldestPeer && slices.ContainsFunc(s.Nodes, isCurrent) {
-		oldest = release.Current // a migrated node accepts no other until the cluster is upgraded
+	if oldest != 0 && slices.ContainsFunc(s.Nodes, isCurrent) {
+		oldest = migrate.OldestPeer(oldest)
 	}
 	for _, n := range s.Nodes {
 		if n.Status != nil && release.Parse(n.Release) < oldest {

@@ -9,12 +9,12 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/test/ports"
 )
@@ -97,17 +97,33 @@ func TestTable(t *testing.T) {
 	}
 }
 
+// TestStatusNamesOutdatedNodes asks a node of release 0.7.0 first, which knows nothing of the upgrade.
 func TestStatusNamesOutdatedNodes(t *testing.T) {
-	for want, upgraded := range map[string]*httpnode.Status{
-		"start old:1 with release":                                     {Release: "0.8.0", MinRelease: "0.7.0", UpgradeWaitsFor: []string{"old:1"}},
-		"rejects old:1, whose release is too old; upgrade it to 0.8.0": {Release: "0.8.0", MinRelease: "0.8.0"},
-		"rejects old:1": {Release: release.Current.String(), MinRelease: "0.6.0"},
+	const rejects = "the cluster rejects old:1, whose release is too old; upgrade it to 0.8.0 or later"
+	for _, test := range []struct {
+		oldMinimum string
+		other      httpnode.Status
+		want       []string
+	}{
+		{"0.7.0", httpnode.Status{Release: "0.7.0", MinRelease: "0.7.0"}, nil},
+		{"0.6.0", httpnode.Status{Release: "0.7.0", MinRelease: "0.6.0"}, nil},
+		{
+			"0.7.0", httpnode.Status{Release: "0.8.0", MinRelease: "0.7.0", UpgradeWaitsFor: []string{"old:1"}},
+			[]string{"the upgrade is incomplete; start old:1 with release 0.8.0"},
+		},
+		{"0.7.0", httpnode.Status{Release: "0.8.0", MinRelease: "0.8.0"}, []string{rejects}},
+		{"0.6.0", httpnode.Status{Release: "0.8.0", MinRelease: "0.6.0"}, []string{rejects}},
 	} {
-		s := &clusterStatus{Cluster: "1", Nodes: []nodeStatus{{Address: "old:1", Status: &httpnode.Status{Release: "0.7.0"}}, {Address: "new:1", Status: upgraded}}}
+		old := httpnode.Status{Release: "0.7.0", MinRelease: test.oldMinimum}
+		s := &clusterStatus{Cluster: "1", Nodes: []nodeStatus{{Address: "old:1", Status: &old}, {Address: "other:1", Status: &test.other}}}
 		s.aggregateNodeReports()
 		var out strings.Builder
-		if err := printStatus(&out, s, false); err != nil || !strings.Contains(out.String(), want) || strings.Count(out.String(), "warning:") != 1 {
-			t.Errorf("want one warning with %q, got %v\n%s", want, err, &out)
+		if err := printStatus(&out, s, false); err != nil {
+			t.Fatal(err)
+		}
+		got := strings.Split(strings.TrimSpace(out.String()), "\nwarning: ")[1:]
+		if !slices.Equal(got, test.want) || len(s.Problems) > 0 {
+			t.Errorf("want the warnings %q and no problem, got\n%s", test.want, &out)
 		}
 	}
 }

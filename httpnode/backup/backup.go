@@ -8,7 +8,7 @@
 // of the file (8 bytes). The first byte of a payload is its kind: h for the header (first), e for entries, and
 // t for the summary (once, last). This detects files that are truncated, corrupt or spliced together.
 // In a backup of a cluster, a further header cancels all blocks before it. From format 4 on, such a backup
-// also has entries for idempotency records, under their system keys.
+// also has entries for idempotency records, under their system keys. Format 5 marks the entries of guarded keys.
 package backup
 
 import (

@@ -2,14 +2,17 @@ package backup_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
 	"pgregory.net/rapid"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -83,19 +86,52 @@ func entries(n int) (all []core.BackupEntry) {
 	return all
 }
 
-// TestFormats checks that a backup declares the lowest sufficient format, and that the reader reports it.
+// TestFormats checks that a backup declares the lowest sufficient format, and that only format 5 keeps guards.
 func TestFormats(t *testing.T) {
-	for format, expiring := range map[string]bool{"format 1\n": false, "format 2\n": true} {
+	for _, test := range []struct {
+		format int
+		header backup.Header
+	}{
+		{2, backup.Header{}},
+		{3, backup.Header{Scope: backup.ScopeCluster}},
+		{4, backup.Header{Scope: backup.ScopeCluster, WithRecords: true}},
+		{5, backup.Header{WithGuards: true}},
+		{5, backup.Header{Scope: backup.ScopeCluster, WithRecords: true, WithGuards: true}},
+	} {
 		var file bytes.Buffer
-		h := header
-		h.Expiring = expiring
-		w, err := backup.NewWriter(&file, h)
-		if err == nil {
-			err = w.Close()
+		w, err := backup.NewWriter(&file, test.header)
+		if err != nil {
+			t.Fatal(err)
 		}
-		if r, _, again := decode(file.Bytes()); err != nil || !errors.Is(again, io.EOF) || !strings.Contains(file.String(), format) || r.Header != h {
-			t.Errorf("expiring %v: %v, %v", expiring, err, again)
+		want := []core.BackupEntry{
+			{Key: "guarded", Value: []byte("1"), Time: 1, TTL: 60, Guarded: true},
+			{Key: "plain", Value: []byte("2"), Time: 2},
 		}
+		if err := errors.Join(w.Add(&want[0]), w.Add(&want[1]), w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if first, _, _ := strings.Cut(file.String(), "\n"); first != fmt.Sprint("Sequitur backup, format ", test.format) {
+			t.Errorf("%+v: the first line is %q, want format %d", test.header, first, test.format)
+		}
+		want[0].Guarded = test.format == 5
+		r, got, err := decode(file.Bytes())
+		if !errors.Is(err, io.EOF) || r.Header != test.header || !reflect.DeepEqual(got, want) {
+			t.Errorf("%+v: got %+v, %v; want %+v", test.header, got, err, want)
+		}
+	}
+}
+
+// TestFirstFormat reads format 1, which no Writer produces.
+func TestFirstFormat(t *testing.T) {
+	file := []byte("Sequitur backup, format 1\n")
+	for _, payload := range []string{`h{"address":"a:1"}`, "e\x01k\x05\x00\x017", `t{"keys":1}`} {
+		file = append(binary.BigEndian.AppendUint32(file, uint32(len(payload))), payload...)
+		file = binary.BigEndian.AppendUint64(file, xxhash.Sum64(file))
+	}
+	want := []core.BackupEntry{{Key: "k", Value: []byte("7"), Time: 5}}
+	r, got, err := decode(file)
+	if !errors.Is(err, io.EOF) || r.Header != (backup.Header{Address: "a:1"}) || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 }
 
@@ -164,7 +200,7 @@ func TestRefused(t *testing.T) {
 	}{
 		{"", backup.ErrForeign, `begins with ""`},
 		{"PK\x03\x04 and so on, a long text", backup.ErrForeign, `begins with "PK`},
-		{"Sequitur backup, format 5\n", backup.ErrNewer, "format 5, this release reads format 4"},
+		{"Sequitur backup, format 6\n", backup.ErrNewer, "format 6, this release reads format 5"},
 		{"Sequitur backup, format x\n", backup.ErrForeign, "first line"},
 		{"Sequitur backup, format 1\n\xFF\xFF\xFF\xFFh", backup.ErrDamaged, "4294967295 bytes"},
 		{"Sequitur backup, format 1\n\x00\x00", backup.ErrDamaged, "ends after 0 entries"},

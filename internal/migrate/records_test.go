@@ -28,7 +28,7 @@ func storedRecords(format uint64, clock hlc.Time) []core.Record {
 }
 
 func TestRecordsOfEarlierFormats(t *testing.T) {
-	for format := uint64(1); format < core.RecordFormat; format++ {
+	for format := uint64(1); format < core.OldestRecordFormat; format++ {
 		records := storedRecords(format, hlc.At(start.UnixMilli()))
 		if _, err := core.New(core.Config{Address: "n1"}, slices.Clone(records), 1); err == nil {
 			t.Errorf("a machine accepts format %d", format)
@@ -67,7 +67,7 @@ func TestExpiredKeysStayExpired(t *testing.T) {
 }
 
 func TestOtherFormatsAreUnchanged(t *testing.T) {
-	for _, format := range []uint64{0, core.RecordFormat, core.RecordFormat + 1} {
+	for _, format := range []uint64{0, core.OldestRecordFormat, core.RecordFormat, core.RecordFormat + 1} {
 		records := storedRecords(format, 1<<40)
 		if changed := migrate.Records(records, start.UnixMilli()); changed != nil || !reflect.DeepEqual(records, storedRecords(format, 1<<40)) {
 			t.Errorf("format %d: the migration changes %q", format, changed)

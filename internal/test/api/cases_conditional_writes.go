@@ -12,9 +12,9 @@ func conditionalWriteCases() []Case {
 		ten     = `"SkTcFTZCBKgP6A6Q"`
 		other   = `"a4ayc_80_OGda4BO"`
 		rest    = `"causal-metadata":"*","shard-id":"*"`
-		updated = `{"message":"Updated successfully","replaced":true,` + rest + `}`
-		passing = `{"message":"Updated successfully","replaced":true,"expires":"*",` + rest + `}`
-		deleted = `{"message":"Deleted successfully","doesExist":true,` + rest + `}`
+		updated = `{"message":"Updated successfully","replaced":true,"committed":true,` + rest + `}`
+		passing = `{"message":"Updated successfully","replaced":true,"expires":"*","committed":true,` + rest + `}`
+		deleted = `{"message":"Deleted successfully","doesExist":true,"committed":true,` + rest + `}`
 	)
 	put := func(query, value, header string, status int, want string) Case {
 		return Case{Method: "PUT", Path: key + query, Body: `{"value":` + value + `}`, Header: header, Token: "{c}", Status: status, Want: want, Save: "c"}
@@ -26,7 +26,7 @@ func conditionalWriteCases() []Case {
 		return `{"error":"*","message":"Error in ` + method + `","doesExist":true,"value":` + value + `,` + rest + `}`
 	}
 	return []Case{
-		{Method: "PUT", Path: key, Body: `{"value":8}`, Header: "If-None-Match: " + nine, Status: 201, Want: AddedBody, Save: "c"},
+		{Method: "PUT", Path: key, Body: `{"value":8}`, Header: "If-None-Match: " + nine, Status: 201, Want: committed(AddedBody), Save: "c"},
 		put("", "9", "If-Match: "+eight+", "+other, 200, updated),
 		put("", "10", "If-Match: "+other+", "+eight, 412, unmet("PUT", "9")),
 		put("?w=all", "10", "If-Match: "+other+",W/"+nine+`,,"of another store"`, 200, updated),

@@ -46,10 +46,11 @@ func keyLifecycleCases() []Case {
 		{Method: "PUT", Path: key, Body: `{"value":7,"Ttl":600,"w":"majority"}`, Token: "{j}", Status: 200, Want: passingOn, Save: "k"},
 		{Method: "GET", Path: key + "?causal-metadata={k}", Status: 200, Want: strings.Replace(is("{k}", "7"), "{", `{"expires":"*",`, 1)},
 		{Method: "PUT", Path: key, Body: `{"value":8}`, Header: "If-None-Match: *", Token: "{k}", Status: 412, Want: `{"error":"*","message":"Error in PUT","doesExist":true,"value":7,"shard-id":"{a.shard}","expires":"*","causal-metadata":"*"}`},
-		{Method: "PUT", Path: key, Body: `{"value":8}`, Header: "If-Match: *", Token: "{k}", Status: 200, Want: updated, Save: "l"},
-		{Method: "DELETE", Path: key, Header: `If-Match: "LGJCMs3SIXcSlN-7"`, Token: "{l}", Status: 200, Want: deleted, Save: "m"},
+		{Method: "PUT", Path: key, Body: `{"value":8}`, Header: "If-Match: *", Token: "{k}", Status: 200, Want: committed(updated), Save: "l"},
+		{Method: "PUT", Path: key + "?w=1", Body: `{"value":8}`, Token: "{l}", Status: 200, Want: committed(updated), Save: "l"}, // guarded
+		{Method: "DELETE", Path: key, Header: `If-Match: "LGJCMs3SIXcSlN-7"`, Token: "{l}", Status: 200, Want: committed(deleted), Save: "m"},
 		{Method: "DELETE", Path: key, Header: "If-Match: *", Token: "{m}", Status: 412, Want: `{"error":"*","message":"Error in DELETE","doesExist":false,"causal-metadata":"*"}`},
-		{Method: "PUT", Path: key, Body: `{"value":9}`, Header: "If-None-Match: *", Token: "{m}", Status: 201, Want: readded},
+		{Method: "PUT", Path: key, Body: `{"value":9}`, Header: "If-None-Match: *", Token: "{m}", Status: 201, Want: committed(readded)},
 		{Method: "OPTIONS", Path: healthPath, Status: 204},
 	}
 }

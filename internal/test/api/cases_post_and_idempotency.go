@@ -1,7 +1,6 @@
 package api
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 )
@@ -68,9 +67,9 @@ func withIdempotentRetry(id string, r Case) []Case {
 	return []Case{r, again}
 }
 
-// withCommitted returns r with the field "committed" added to its expected response.
-func withCommitted(committed bool, r Case) Case {
-	r.Want = fmt.Sprintf(`{"committed":%t,%s`, committed, r.Want[1:])
+// asCommand returns r with "committed":true added to its expected response.
+func asCommand(r Case) Case {
+	r.Want = committed(r.Want)
 	return r
 }
 
@@ -110,14 +109,12 @@ func timeToLiveCases() []Case {
 
 func idempotentWriteCases() []Case {
 	const key = KeysPath + "once-{node}"
-	put := withIdempotentRetry("put", withCommitted(true, Case{Method: "PUT", Path: key, Body: `{"value":1}`, Status: 201, Want: AddedBody}))
-	alone := withIdempotentRetry("alone", Case{Method: "PUT", Path: key, Body: `{"value":3}`, Status: 201, Want: AddedBody})
-	alone[0].Path += "?w=1"
-	alone[0], alone[1] = withCommitted(false, alone[0]), withCommitted(true, alone[1]) // the retry waits for a quorum
+	put := withIdempotentRetry("put", asCommand(Case{Method: "PUT", Path: key, Body: `{"value":1}`, Status: 201, Want: AddedBody}))
+	alone := withIdempotentRetry("alone", asCommand(Case{Method: "PUT", Path: key + "?w=1", Body: `{"value":3}`, Status: 201, Want: AddedBody}))
 	return slices.Concat(
 		withIdempotentRetry("nothing", Case{Method: "DELETE", Path: key, Status: 404, Want: MissingKeyBody("DELETE", "*")}), put,
 		[]Case{{Method: "PUT", Path: key, Body: `{"value":2}`, Header: `Idempotency-Key: "put"`, Status: 422, Want: ErrorBody("*", "PUT")}},
-		withIdempotentRetry("delete", withCommitted(true, successfulDeleteCase(key))), put[1:],
+		withIdempotentRetry("delete", asCommand(successfulDeleteCase(key))), put[1:],
 		[]Case{{Method: "GET", Path: key, Status: 404, Want: MissingKeyBody("GET", "*")}},
 		alone, []Case{successfulDeleteCase(key)},
 	)
@@ -126,17 +123,18 @@ func idempotentWriteCases() []Case {
 func counterAndSetCases() []Case {
 	const counter, set = KeysPath + "counter-{node}", KeysPath + "set-{node}"
 	return slices.Concat(
-		[]Case{postCase(counter, `{"add":5}`, 201, `"value":5,"committed":false,`)},
+		[]Case{postCase(counter+"?w=1", `{"add":5}`, 201, `"value":5,"committed":false,`)},
 		withIdempotentRetry("add", postCase(counter, `{"add":2,"max":7}`, 200, `"value":7,"committed":true,`)),
 		withIdempotentRetry("bound", postCase(counter, `{"add":-8,"min":0}`, 412, `"error":"Condition does not hold: the sum would be out of bounds","value":7,`)),
 		withIdempotentRetry("unfit", postCase(counter, `{"insert":[1]}`, 409, `"error":"*","value":7,`)),
 		[]Case{
 			postCase(counter, `{"add":9007199254740991}`, 409, `"error":"*","value":7,`),
-			successfulGetCase(counter, "7"), successfulDeleteCase(counter),
-			postCase(set, `{"insert":["tea", "milk", { "a": 1 }]}`, 201, `"committed":false,`),
-			postCase(set+"?w=all", `{"remove":["milk","tea"],"insert":["tea"]}`, 200, `"removed":2,"committed":false,`),
+			successfulGetCase(counter, "7"), asCommand(successfulDeleteCase(counter)),
+			postCase(set+"?w=1", `{"insert":["tea", "milk", { "a": 1 }]}`, 201, `"committed":false,`),
+			postCase(set+"?w=all&quorum=false", `{"remove":["milk","tea"],"insert":["tea"]}`, 200, `"removed":2,"committed":false,`),
+			postCase(set, `{"insert":["tea"]}`, 200, `"committed":true,`),
 			postCase(set, `{"add":1}`, 409, `"error":"*","value":["tea",{"a":1}],`),
-			successfulGetCase(set, `["tea",{"a":1}]`), successfulDeleteCase(set),
+			successfulGetCase(set, `["tea",{"a":1}]`), asCommand(successfulDeleteCase(set)),
 		},
 	)
 }
@@ -147,9 +145,9 @@ func expiringCounterAndSetCases() []Case {
 		postCase(counter+"?w=1", `{"add":1}`, 200, `"value":2,"expires":"*","committed":true,`),
 		postCase(counter, limit, 412, `"error":"*","value":2,"expires":"*",`),
 		postCase(counter, `{"insert":[1]}`, 409, `"error":"Cannot change the set: the current value must be an array. Nothing was written","value":2,"expires":"*",`),
-		successfulDeleteCase(counter),
+		asCommand(successfulDeleteCase(counter)),
 		postCase(set, `{"insert":["ada"],"ttl":600,"refresh":true}`, 201, `"expires":"*","committed":true,`),
-		successfulDeleteCase(set),
+		asCommand(successfulDeleteCase(set)),
 	)
 }
 
@@ -157,12 +155,12 @@ func expiringCounterAndSetCases() []Case {
 func spellingCases() []Case {
 	const set = KeysPath + "spelling-{node}"
 	return slices.Concat(
-		[]Case{postCase(set, `{"insert":["caf\u00e9",2.0,"\u0026"]}`, 201, `"committed":false,`)},
+		[]Case{postCase(set, `{"insert":["caf\u00e9",2.0,"\u0026"]}`, 201, `"committed":true,`)},
 		withIdempotentRetry("spelling", postCase(set, `{"remove":["café",2,3]}`, 200, `"removed":2,"committed":true,`)),
 		[]Case{
 			{Method: "POST", Path: transactionPath, Body: `{"changes":[{"key":"spelling-{node}","if-value":[ "&" ],"remove":[2]}]}`, Status: 200,
 				Want: `{"message":"Written successfully","committed":true,"results":[{"key":"spelling-{node}","existed":true,"removed":0}],"causal-metadata":"*"}`},
-			successfulDeleteCase(set),
+			asCommand(successfulDeleteCase(set)),
 		},
 	)
 }
@@ -175,7 +173,7 @@ func leaseCases() []Case {
 			Want: `{"error":"Condition does not hold: the key is not a lease with this fencing token","message":"Error in POST",` +
 				`"key":"lease-{node}","doesExist":true,"value":"{}","expires":"*","causal-metadata":"*"}`},
 		Case{Method: "GET", Path: KeysPath + "fenced-{node}", Status: 404, Want: MissingKeyBody("GET", "*")},
-		successfulDeleteCase(key),
+		asCommand(successfulDeleteCase(key)),
 	)
 }
 

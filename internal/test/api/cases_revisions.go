@@ -45,7 +45,7 @@ func revisionCases() []Case {
 			Want: `{"message":"Deleted successfully","doesExist":true,"committed":true,` + tokenAndShardFields + `}`},
 		{Method: "PUT", Path: key + "?if-revision={gone.revision}", Body: `{"value":1}`, Status: 412,
 			Want: `{"error":"*","message":"Error in PUT","doesExist":false,"causal-metadata":"*"}`},
-		withCommitted(true, Case{
+		asCommand(Case{
 			Method: "PUT",
 			Path:   key + "?quorum=true",
 			Body:   `{"value":1}`,
@@ -96,7 +96,7 @@ func previousValueCases() []Case {
 		want := updated + `,"committed":true,"previous":` + previous + `}`
 		return Case{Method: "PUT", Path: asking, Body: `{"value":` + value + `}`, Status: 200, Want: want, Save: "c"}
 	}
-	create := withCommitted(true, Case{Method: "PUT", Path: asking, Body: `{"value":null}`, Status: 201, Want: AddedBody, Save: "c"})
+	create := asCommand(Case{Method: "PUT", Path: asking, Body: `{"value":null}`, Status: 201, Want: AddedBody, Save: "c"})
 	take := Case{Method: "DELETE", Path: asking, Status: 200, Save: "c",
 		Want: `{"message":"Deleted successfully","doesExist":true,"previous":7,"committed":true,` + tokenAndShardFields + `}`}
 	return asSession(slices.Concat([]Case{
@@ -110,7 +110,7 @@ func previousValueCases() []Case {
 			Path:   key + "?previous=page2&prev_kv=true",
 			Body:   `{"value":7,"previous":true}`,
 			Status: 200,
-			Want:   updated + `}`,
+			Want:   committed(updated + `}`),
 			Save:   "c",
 		},
 	}, withIdempotentRetry("take", take), []Case{

@@ -19,6 +19,9 @@ const tooFewNodesBody = `{"message":"Not enough nodes to provide fault-tolerance
 
 const healthyBody = `{"message":"OK"}`
 
+// committed returns the expected body of a write that is a command, given that of a plain write.
+func committed(body string) string { return `{"committed":true,` + body[1:] }
+
 // FoundBody returns the expected body for a successful GET. value is JSON text.
 func FoundBody(token, value, shard string) string {
 	return fmt.Sprintf(`{"message":"Retrieved successfully","causal-metadata":"%s","value":%s,"shard-id":"%s","doesExist":true}`, token, value, shard)

@@ -128,12 +128,12 @@ var storePolicies = []packagePolicy{
 			"./httpnode/...", "./core/...", "./client", "./internal/auth", "./internal/base/bytesvalue",
 			"./internal/base/diskcheck", "./internal/base/errno", "./internal/base/keylist", "./internal/base/lines",
 			"./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/planapi",
-			"./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/...",
+			"./internal/migrate", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/...",
 		}, terminal...),
 		// Its tests read the alert rules, and simulate a slow disk.
 		testAllow: []string{
 			"./client/storetest", "./internal/test/api", "./internal/test/nodeproc", "./internal/test/relay",
-			"./internal/migrate", "./internal/recording", "go.yaml.in/yaml/v3", pebble,
+			"./internal/recording", "go.yaml.in/yaml/v3", pebble,
 		},
 	},
 	{packages: "./internal/auth"},

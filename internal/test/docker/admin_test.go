@@ -126,7 +126,8 @@ func (c *cluster) keyCount(t *testing.T, shard int) float64 {
 // testDeleted removes a running node from the cluster, adds it back, and removes it again after it has stopped.
 func testDeleted(t *testing.T, c *cluster) {
 	first, second := c.keys(t, c.urls[0], "deleted")
-	token := c.write(t, c.urls[seventh], first, "last words", c.write(t, c.urls[seventh], second, "last words", ""))
+	token := c.write(t, c.urls[seventh], second+"?w=1", "last words", "")
+	token = c.write(t, c.urls[seventh], first+"?w=1", "last words", token)
 	c.administer(t, c.urls[1], "DELETE", api.ViewPath, c.member(seventh), 200, "Replica deleted successfully from the view")
 	c.since = time.Now()
 	c.everyView(t, "the deletion", seventh)

@@ -121,12 +121,16 @@ func (c *cluster) everyView(t *testing.T, event string, without ...int) {
 	}
 }
 
-// write puts a value and returns the token of the response.
+// write puts a value and returns the token of the response. key may end with a query.
 func (c *cluster) write(t *testing.T, url, key, value, token string) string {
 	t.Helper()
 	begin := time.Now()
 	a := c.MustSend(t, url, "PUT", api.KeysPath+key, `{"value":"`+value+`"}`, api.TokenHeader, token)
-	if took := time.Since(begin); a.Status != 200 && a.Status != 201 || took > 2*time.Second {
+	limit := 2 * time.Second
+	if a.Members["confirmed"] == false {
+		limit = 3 * time.Second // the node must first notice that the other replicas are gone
+	}
+	if took := time.Since(begin); a.Status != 200 && a.Status != 201 || took > limit {
 		t.Fatalf("PUT %s at %s after %v: %v", key, url, took, a)
 	}
 	return a.Token()

@@ -22,8 +22,8 @@ func testHealth(t *testing.T, c *cluster) {
 	}
 }
 
-// untilReplicated waits until every node has the writes to the keys that token covers. Replication is asynchronous, so
-// a fault could otherwise isolate their only copy.
+// untilReplicated waits until every node has the writes to the keys that token covers. A write waits only for a majority,
+// so a fault could otherwise isolate a replica that lacks them.
 func (c *cluster) untilReplicated(t *testing.T, token string, keys ...string) {
 	t.Helper()
 	for _, url := range c.urls {
@@ -163,7 +163,7 @@ func (e *engine) shutdownDuration(t *testing.T, name string) time.Duration {
 func testStopped(t *testing.T, c *cluster) {
 	const stopped = 5
 	_, second := c.keys(t, c.urls[0], "stopped")
-	token := c.write(t, c.urls[stopped], second, "last words", "")
+	token := c.write(t, c.urls[stopped], second+"?w=1", "last words", "")
 	c.stop(t, c.node(stopped))
 	c.since = time.Now()
 	c.read(t, c.urls[3], second, "last words", token)

@@ -50,7 +50,11 @@ func (w *Tracker) writeNextValue(c api.Client, url string, key int) (acknowledge
 	e := &w.keys[key]
 	e.sent++
 	body := fmt.Sprintf(`{"value":"%d%*s","causal-metadata":"%s"}`, e.sent, w.padding, "", w.token)
-	a, err := c.Send(url, "PUT", w.keyPath(key), body)
+	path := w.keyPath(key)
+	if key%2 == 1 {
+		path += "?w=1" // a second replica would hide a write that is acknowledged before it is durable
+	}
+	a, err := c.Send(url, "PUT", path, body)
 	if err != nil || a.Status != 200 && a.Status != 201 {
 		e.unknown[e.sent] = true
 		return false
