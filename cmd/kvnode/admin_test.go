@@ -52,7 +52,7 @@ func (c *cluster) fill(t *testing.T) (token string) {
 	t.Helper()
 	for i := range standardKeys {
 		body := fmt.Sprintf(`{"value":%d,"causal-metadata":"%s"}`, i, token)
-		token = c.write(t, i%min(6, len(c.Addresses)), "PUT", fmt.Sprintf("%skey%d", keysPath, i), body).Token()
+		token = c.write(t, i%min(6, len(c.Addresses)), "PUT", fmt.Sprintf("%skey%d?w=1", keysPath, i), body).Token()
 	}
 	return token
 }
@@ -233,7 +233,7 @@ func TestMembers(t *testing.T) {
 
 	// A node that is up hands over its writes first. It then responds with 503 until it is added again.
 	l := c.load(t, "delete", false, 0, 3, 4)
-	put := c.write(t, 5, "PUT", keysPath+"last-words", `{"value":"of the deleted"}`)
+	put := c.write(t, 5, "PUT", keysPath+"last-words?w=1", `{"value":"of the deleted"}`)
 	c.administer(t, 0, "DELETE", viewPath, c.member(5), 200, success("Replica deleted successfully from the view"))
 	c.until(t, 5, keysPath+"key1", func(a api.Response) bool { return a.Status == 503 })
 	api.RunCases(t, c.client, []string{c.url(5)}, nil, api.RemovedNodeCases())

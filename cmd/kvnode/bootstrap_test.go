@@ -32,7 +32,7 @@ func TestBootstrap(t *testing.T) {
 	}
 	// SIGTERM right after a write: the acknowledged write must not be lost with the node.
 	for i := range 2 {
-		put := c.write(t, i, "PUT", keysPath+"last", `{"value":"of a node"}`)
+		put := c.write(t, i, "PUT", keysPath+"last?w=1", `{"value":"of a node"}`)
 		terminate(t, c.Nodes[i])
 		if got := c.retry(t, 2, "GET", keysPath+"last", "", api.TokenHeader, put.Token()); got.Status != 200 {
 			t.Errorf("GET of what node %d had acknowledged: %v", i+1, got)

@@ -40,8 +40,8 @@ func newDisaster(t *testing.T, nodes int, variables ...string) *disaster {
 	d.write(t, 0, "POST", transactionsPath+"?w=all", `{"changes":[`+strings.Join(changes, ",")+`]}`)
 	d.write(t, 0, "PUT", keysPath+"gone?w=all", `{"value":1}`)
 	d.write(t, 0, "DELETE", keysPath+"gone?w=all", "")
-	d.write(t, 0, "POST", keysPath+"counter?w=all", `{"add":5}`)
-	d.write(t, 0, "POST", keysPath+"set?w=all", `{"insert":["a"]}`)
+	d.write(t, 0, "POST", keysPath+"counter?w=all&quorum=false", `{"add":5}`)
+	d.write(t, 0, "POST", keysPath+"set?w=all&quorum=false", `{"insert":["a"]}`)
 	d.fencing = d.acquire(t, "lease")
 	return d
 }
@@ -190,7 +190,7 @@ func TestRecoverLostMajority(t *testing.T) {
 	tier.Slow(t)
 	d := newDisaster(t, 3)
 	d.stop(1, 2)
-	d.put(t, 0, "alone", "")
+	d.put(t, 0, "alone", "?w=1")
 	d.wantDisasterNoticed(t, "SequiturMajorityLost", "down ")
 	_, refusal := command(t, exitUsage, "recover", "--check", d.DataDir(0))
 	wantText(t, refusal, "in use", "stop its node")
@@ -207,6 +207,7 @@ func TestRecoverLostMajority(t *testing.T) {
 	c.waitServing(t)
 	c.write(t, 1, "PUT", keysPath+"new?quorum=true", `{"value":1}`)
 	d.wantValuesIn(t, c)
+	c.wantGuards(t, map[string]bool{"account0": true, "lease": true, "counter": false, "command0": false})
 
 	_, refusal = command(t, exitUsage, "recover", "--check", d.stop(2)[0], c.stop(0)[0])
 	wantText(t, refusal, "different clusters")
@@ -226,13 +227,13 @@ func TestRecoverLostRegion(t *testing.T) {
 	d.stop(2, 3)
 	d.wantDisasterNoticed(t, "SequiturMajorityLost", "down ")
 	d.stop(1)
-	d.write(t, 0, "POST", keysPath+"counter", `{"add":1}`)
-	d.write(t, 0, "POST", keysPath+"set", `{"insert":["b"]}`)
+	d.write(t, 0, "POST", keysPath+"counter?w=1", `{"add":1}`)
+	d.write(t, 0, "POST", keysPath+"set?w=1", `{"insert":["b"]}`)
 	d.stop(0)
 	inRegion(1)
 	d.until(t, 1, keysPath+"counter", isOK)
-	d.write(t, 1, "POST", keysPath+"counter", `{"add":10}`)
-	d.write(t, 1, "POST", keysPath+"set", `{"insert":["c"]}`)
+	d.write(t, 1, "POST", keysPath+"counter?w=1", `{"add":10}`)
+	d.write(t, 1, "POST", keysPath+"set?w=1", `{"insert":["c"]}`)
 	d.values["counter"], d.values["set"] = "16", "[a b c]"
 
 	c, warnings := d.recoverAt(t, d.Addresses[:2], d.stop(0, 1), func() {

@@ -26,7 +26,7 @@ func TestRestartsInTurns(t *testing.T) {
 	const keys = 400
 	path := func(i int) string { return fmt.Sprintf("%sturn-%d", keysPath, i) }
 	for i := range keys {
-		c.write(t, i%4, "PUT", path(i), `{"value":0}`)
+		c.write(t, i%4, "PUT", path(i)+"?w=1", `{"value":0}`)
 	}
 	for i := range c.Addresses {
 		ctx, end := context.WithCancel(t.Context())

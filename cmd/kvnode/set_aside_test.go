@@ -26,14 +26,14 @@ func TestSetAsideAfterDeletion(t *testing.T) {
 			home := d.request(t, 0, "GET", shardsPath+"node-shard-id", "").Members["shard-id"]
 			other, member := map[string]string{"1": "2", "2": "1"}[fmt.Sprint(home)], `{"socket-address":"`+d.Addresses[0]+`"}`
 			for i := range 30 {
-				d.put(t, 0, fmt.Sprint("own", i), "")
+				d.put(t, 0, fmt.Sprint("own", i), "?w=1")
 			}
 			if down {
 				key := "lost"
 				for fmt.Sprint(d.write(t, 0, "PUT", keysPath+key, `{"value":1}`).Members["shard-id"]) == other {
 					key += "+"
 				}
-				d.writeAlone(t, func() { d.write(t, 0, "PUT", keysPath+key, `{"value":2}`) })
+				d.writeAlone(t, func() { d.write(t, 0, "PUT", keysPath+key+"?w=1", `{"value":2}`) })
 			}
 			poll.Until(t, "the node is deleted", func() bool { return d.request(t, 1, "DELETE", viewPath, member).Status == 404 })
 			if down {
@@ -89,14 +89,14 @@ func TestSpareReportsLostWrites(t *testing.T) {
 	}
 	c.writeAlone(t, func() {
 		for _, key := range []string{"created", "overwritten", "superseded", "superseded-later"} {
-			c.write(t, 0, "PUT", keysPath+key, `{"value":2}`)
+			c.write(t, 0, "PUT", keysPath+key+"?w=1", `{"value":2}`)
 		}
-		c.write(t, 0, "DELETE", keysPath+"deleted", "")
-		c.write(t, 0, "POST", keysPath+"counter", `{"add":1}`)
+		c.write(t, 0, "DELETE", keysPath+"deleted?w=1", "")
+		c.write(t, 0, "POST", keysPath+"counter?w=1", `{"add":1}`)
 	})
 	poll.Until(t, "the node is deleted", func() bool { return c.request(t, 1, "DELETE", viewPath, member).Status == 404 })
 	c.write(t, 1, "PUT", keysPath+"superseded?w=all", `{"value":3}`)
-	c.write(t, 1, "POST", keysPath+"counter?w=all", `{"add":1}`)
+	c.write(t, 1, "POST", keysPath+"counter?w=all&quorum=false", `{"add":1}`)
 	c.write(t, 1, "DELETE", keysPath+"revoked?w=all", "")
 	for i := 1; i < len(c.Addresses); i++ {
 		c.until(t, i, "/sequitur/status", func(r api.Response) bool { return statusOf(t, r).Tombstones == 0 })

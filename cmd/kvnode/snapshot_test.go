@@ -157,7 +157,7 @@ func (f outputFunc) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// TestClusterRestore restores all kinds of keys, in two parts, into another number of shards.
+// TestClusterRestore restores all kinds of keys with their guards, in two parts, into another number of shards.
 func TestClusterRestore(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
@@ -166,6 +166,7 @@ func TestClusterRestore(t *testing.T) {
 		{"PUT", "%FF%00", `{"value":"binary"}`}, {"PUT", "session", `{"value":1,"ttl":600}`}, {"PUT", "gone", `{"value":1}`}, {"DELETE", "gone", ""},
 		{"POST", "counter", `{"add":5}`}, {"POST", "set", `{"insert":["a","b"]}`}, {"POST", "held", `{"lease":"ada","ttl":600}`},
 		{"POST", "window", `{"add":1,"ttl":600}`}, {"POST", "window", `{"add":1,"ttl":600}`},
+		{"PUT", "changed", `{"value":1,"keep-ttl":true}`}, {"PUT", "changed", `{"value":2}`},
 	} {
 		if r := c.request(t, 0, w[0], keysPath+w[1]+"?w=all", w[2]); r.Status/100 != 2 {
 			t.Fatal(w, r)
@@ -174,7 +175,7 @@ func TestClusterRestore(t *testing.T) {
 	before, _ := command(t, exitOK, "export", c.url(1))
 	expires := c.request(t, 0, "GET", keysPath+"window", "").Members["expires"]
 	content, summary := command(t, exitOK, "backup", "--cluster", c.Addresses[1], "-")
-	if !strings.Contains(summary, "6 values of cluster") {
+	if !strings.Contains(summary, "7 values of cluster") {
 		t.Errorf("the summary is %q", summary)
 	}
 	for _, damaged := range []string{content[:len(content)-1], strings.Replace(content, "binary", "binarz", 1)} {
@@ -199,9 +200,22 @@ func TestClusterRestore(t *testing.T) {
 		t.Errorf("got %v, want the expiry time %v", r, expires)
 	}
 	for _, w := range [][3]string{{"counter", `{"add":1}`, "6"}, {"set", `{"remove":["a"]}`, "[b]"}} {
-		c.write(t, 0, "POST", keysPath+w[0]+"?w=all", w[1])
+		if r := c.write(t, 0, "POST", keysPath+w[0]+"?w=all&quorum=false", w[1]); r.Members["committed"] != true {
+			t.Errorf("%s has lost its guard: %v", w[0], r)
+		}
 		if r := c.request(t, 0, "GET", keysPath+w[0], ""); fmt.Sprint(r.Members["value"]) != w[2] {
 			t.Errorf("%s: got %v, want %s", w[0], r, w[2])
+		}
+	}
+	c.wantGuards(t, map[string]bool{"changed": true, "held": true, "window": true, "session": false, "%FF%00": false})
+}
+
+// wantGuards checks for each key whether it is guarded, by overwriting it with w=1.
+func (c *cluster) wantGuards(t *testing.T, want map[string]bool) {
+	t.Helper()
+	for key, isGuarded := range want {
+		if r := c.write(t, 0, "PUT", keysPath+key+"?w=1", `{"value":0}`); (r.Members["committed"] == true) != isGuarded {
+			t.Errorf("PUT %s with w=1: got %v, want a command: %t", key, r, isGuarded)
 		}
 	}
 }

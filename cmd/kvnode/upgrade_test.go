@@ -107,11 +107,12 @@ func TestCrashOfTheRelease(t *testing.T) {
 	load.finish()
 }
 
-// TestReturnToTheRelease upgrades by stopping all nodes, and then rolls one back, which works because this tree has no
-// new formats.
-func TestReturnToTheRelease(t *testing.T) {
+// TestNoReturnToTheRelease upgrades by stopping all nodes. The last release then refuses a node's directory, and leaves it
+// intact.
+func TestNoReturnToTheRelease(t *testing.T) {
 	m := newOldCluster(t, 4)
 	m.use(t)
+	m.do(t, 0, "PUT", keysPath+"before?w=all", `"value":1,`, 201, "If-None-Match", "*")
 	for i := range m.Addresses {
 		m.stop(t, i)
 	}
@@ -120,27 +121,44 @@ func TestReturnToTheRelease(t *testing.T) {
 	}
 	m.awaitUpgrade(t)
 	m.use(t)
-	m.do(t, 0, "PUT", keysPath+"once", `"value":1,`, 201, "If-None-Match", "*")
+	m.do(t, 0, "PUT", keysPath+"after?w=all", `"value":1,`, 201, "If-None-Match", "*")
+	m.wantGuards(t, map[string]bool{"before": false, "after": true})
 
+	life := m.incarnations(t)[3]
 	m.stop(t, 3)
 	m.run(t, 3, true)
-	m.waitServing(t)
+	wantExit(t, m.Nodes[3], exitFailed, "written in format 9, this release reads format 8")
+	m.run(t, 3, false)
+	m.awaitUpgrade(t)
 	m.use(t)
-	m.do(t, 3, "PUT", keysPath+"once", `"value":2,`, 412, "If-None-Match", "*")
+	if got := m.incarnations(t)[3]; got != life {
+		t.Errorf("the node has the incarnation %s, want %s", got, life)
+	}
 }
 
-// TestBootstrapBesideTheRelease checks that nodes of both releases form a cluster.
-func TestBootstrapBesideTheRelease(t *testing.T) {
+// TestCanaryBesideTheRelease checks that nodes of both releases form a healthy cluster, in which even the node that has
+// never run the last release can be rolled back.
+func TestCanaryBesideTheRelease(t *testing.T) {
 	m := newMixedCluster(t, 2)
 	m.Env = append(m.Env, "SHARD_COUNT=1")
-	m.run(t, 0, false)
-	m.run(t, 1, true)
+	m.run(t, 0, true)
+	m.run(t, 1, false)
+	m.waitReady(t)
 	m.waitServing(t)
 	m.use(t)
 	m.do(t, 0, "PUT", keysPath+"once", `"value":1,`, 201, "If-None-Match", "*") // its quorum is both nodes
 	m.do(t, 1, "PUT", keysPath+"once", `"value":2,`, 412, "If-None-Match", "*")
-	m.stop(t, 1)
-	m.run(t, 1, false)
+	for i, address := range m.Addresses {
+		m.want(t, i, "GET", "/readyz", "", 200, `{"message":"OK"}`)
+		wantStatus(t, address, exitOK, "warning: the upgrade is incomplete; start "+m.Addresses[0]+" with release "+release.Current.String())
+	}
+
+	m.replace(t, 1, true, func() {})
+	m.do(t, 1, "PUT", keysPath+"once", `"value":2,`, 412, "If-None-Match", "*")
+	m.use(t)
+	for i := range m.Addresses {
+		m.replace(t, i, false, func() {})
+	}
 	m.awaitUpgrade(t)
 }
 
