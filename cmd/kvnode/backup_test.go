@@ -136,9 +136,9 @@ func TestBackup(t *testing.T) {
 	c := newClusterIn(t, dir, 6, "SHARD_COUNT=2", "KEEP_DELETIONS=true") // otherwise some tombstones would be dropped before the backup
 	token := ""
 	for i := range backedUpKeys {
-		a := c.write(t, i%6, "PUT", fmt.Sprintf("%skey%d", keysPath, i), fmt.Sprintf(`{"value":%d}`, i), api.TokenHeader, token)
+		a := c.write(t, i%6, "PUT", fmt.Sprintf("%skey%d?w=1", keysPath, i), fmt.Sprintf(`{"value":%d}`, i), api.TokenHeader, token)
 		if token = a.Token(); deletedKey(i) {
-			token = c.write(t, (i+1)%6, "DELETE", fmt.Sprintf("%skey%d", keysPath, i), "", api.TokenHeader, token).Token()
+			token = c.write(t, (i+1)%6, "DELETE", fmt.Sprintf("%skey%d?w=1", keysPath, i), "", api.TokenHeader, token).Token()
 		}
 	}
 	// A replica that has applied one of these writes has also applied the session's earlier writes to its shard.

@@ -37,7 +37,7 @@ func TestClusterLargerThanMemory(t *testing.T) {
 			c.Nodes[1].Kill()
 		}
 		key := fmt.Sprint("doc-", i)
-		token = c.write(t, 0, "PUT", keysPath+key, `{"value":"`+valueOf(key)+`"}`, api.TokenHeader, token).Token()
+		token = c.write(t, 0, "PUT", keysPath+key+"?w=1", `{"value":"`+valueOf(key)+`"}`, api.TokenHeader, token).Token()
 	}
 	if s := statusOf(t, c.request(t, 0, "GET", "/sequitur/status", "")); s.ColdValueBytes < limit || s.ResidentValueBytes == 0 {
 		t.Fatalf("%d bytes are cold, and %d resident", s.ColdValueBytes, s.ResidentValueBytes)
