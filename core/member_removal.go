@@ -26,7 +26,7 @@ func (req *adminRequest) removedAddress() string {
 
 // prepareRemoval is prepareOperation for a view.Remove. It waits until enough voters of the member's shard logs have
 // responded to a liveness check, and otherwise declines req without an entry. The log itself would do that only with
-// view.GuardedRemovals, and only for voters that are known to be down.
+// release.SafeRemovals, and only for voters that are known to be down.
 func (ad *adminHandler) prepareRemoval(req *adminRequest) bool {
 	ad.beginLivenessCheck(req)
 	removal := view.Remove{Address: req.removedAddress(), Down: ad.downIncarnations()}

@@ -15,7 +15,7 @@ const (
 
 	Hosts         = Feature(V070) // members have a physical host
 	ReplicaCounts = Feature(V070) // the cluster has a replica count, and plans its changes
-	StandIns      = Feature(V070) // a node without its volume serves beside the member at its address
+	Proxies       = Feature(V070) // a node without its volume joins beside the member at its address
 	LossHistory   = Feature(V070) // the configuration records which slots and writes may have been lost
 	BackupTimes   = Feature(V070) // the configuration records the time of the last backup
 
@@ -27,6 +27,7 @@ const (
 	Guards = Feature(V080) // a command marks a key that it changes based on its state, so that only commands write it
 
 	NoInterimReplicas = Feature(V080) // a shard whose volumes are all missing gets no empty replicas in their place
+	SafeRemovals      = Feature(V080) // the log itself, and not only a proposer, declines a removal that risks committed writes
 )
 
 // Enables reports whether a cluster whose minimum release is n may use f.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/core/causal"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
@@ -117,7 +118,7 @@ func (o Remove) execute(c *pendingConfig) Outcome {
 		change := Change{Kind: RemoveMembers, Addresses: []string{o.Address}}
 		return Reconfigure{Change: change, Seen: Observations{Unavailable: o.Down, Silent: o.Down}}.execute(c)
 	}
-	if c.Enables(GuardedRemovals) && o.Refusal(&c.Configuration, nil) != "" {
+	if c.Enables(release.SafeRemovals) && o.Refusal(&c.Configuration, nil) != "" {
 		return Outcome{Result: Unsafe}
 	}
 	return c.removeMember(i, o.Down)

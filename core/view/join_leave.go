@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
@@ -67,7 +68,7 @@ func (c *pendingConfig) endIncarnation(incarnation IncarnationID) {
 			}
 			c.closeAssignment(a)
 			a.Dead = true
-			if c.Enables(GuardedRemovals) {
+			if c.Enables(release.SafeRemovals) {
 				a.Round = c.nextEpoch // even if it was closed earlier and has no writes; see wasSealedWithout
 			}
 			held = held.Union(&a.Slots)
@@ -107,7 +108,7 @@ func (e VoterRemoved) apply(c *pendingConfig) Outcome {
 // apply removes a leaving member or a proxy without waiting for it to hand over its data. A delayed Expel entry has no
 // effect if the node that it names is neither any more, or if a shard log has come to depend on that node.
 func (e Expel) apply(c *pendingConfig) Outcome {
-	if c.Enables(GuardedRemovals) && c.LogAtRiskWithout(e.Life, AnyMember) != nil {
+	if c.Enables(release.SafeRemovals) && c.LogAtRiskWithout(e.Life, AnyMember) != nil {
 		return Outcome{}
 	}
 	for i := range c.Members {

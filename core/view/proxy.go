@@ -38,7 +38,7 @@ func (c *Configuration) LatestAt(address string) IncarnationID {
 
 func (e Proxy) apply(c *pendingConfig) Outcome {
 	isNew := e.Life != 0 && !c.HasEnded(e.Life) && c.MemberOf(e.Life) < 0
-	if !isNew || e.After == 0 || e.After != c.LatestAt(e.Address) || !c.Enables(release.StandIns) {
+	if !isNew || e.After == 0 || e.After != c.LatestAt(e.Address) || !c.Enables(release.Proxies) {
 		return Outcome{}
 	}
 	i := c.MemberAt(e.Address)
@@ -69,7 +69,7 @@ func (c *pendingConfig) promoteProxyOf(member int) {
 func (c *Configuration) areMembersOrdered() bool {
 	for i := 1; i < len(c.Members); i++ {
 		previous, m := &c.Members[i-1], &c.Members[i]
-		mayRepeat := previous.Life != 0 && m.Life != 0 && !c.IsProxy(i-1) && c.Enables(release.StandIns)
+		mayRepeat := previous.Life != 0 && m.Life != 0 && !c.IsProxy(i-1) && c.Enables(release.Proxies)
 		if previous.Address > m.Address || c.IsProxy(i) && !mayRepeat {
 			return false
 		}

@@ -4,16 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/sequitur-kv/sequitur/core/release"
 )
 
 // Half of the voters of a shard log intersect every quorum, so together they hold all its commands, and all plain writes
 // that a majority has confirmed. Only a forced removal may leave a log with fewer (SPEC §12).
-
-// GuardedRemovals is the feature with which the configuration log itself enforces that for Remove and Expel. Before, only
-// their proposers do, and concurrent entries can defeat them.
-const GuardedRemovals = release.NoInterimReplicas
 
 // Refusal returns the reason why the removal has to be forced, or "" if it need not be, or has another outcome anyway.
 // The members in missing do not count as voters that are up. The member itself may, since it hands over its data first.

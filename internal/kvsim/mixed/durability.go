@@ -28,7 +28,7 @@ func (r *run) lostAt(i int) netsim.Time {
 		}
 		gone = append(gone, l.Life)
 		losesLog := destroysLogMajority(r.configurationBefore(l), r.Losses[:n+1], call)
-		losesPlain := plain && len(gone) >= r.promisedDisks(origin) && r.wasOwner(gone, call)
+		losesPlain := plain && len(gone) >= r.promisedDisks(i) && r.wasOwner(gone, call)
 		if !losesLog && (!losesPlain || r.survivesRemovals(i, r.Losses[:n+1])) {
 			continue
 		}
@@ -44,7 +44,7 @@ func (r *run) lostAt(i int) netsim.Time {
 
 // survivesRemovals reports whether a majority has confirmed the plain write of call i, and all losses are unforced removals.
 func (r *run) survivesRemovals(i int, losses []harness.Loss) bool {
-	isConfirmed := r.log.Attempts[i].Request.Copies != core.CopiesLocal && r.promisedDisks(&r.log.Calls[i]) > 1
+	isConfirmed := r.log.Attempts[i].Request.Copies != core.CopiesLocal && r.promisedDisks(i) > 1
 	return isConfirmed && !slices.ContainsFunc(losses, func(l harness.Loss) bool { return !l.Removed })
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/harness"
@@ -40,7 +41,7 @@ var _ = define(harness.AdminRules, harness.Rule{
 	Name: "removal.keeps_half_of_the_voters", Spec: 12, Scenario: "membership", At: harness.AtEntry,
 	Description: "Unless it is forced, no removal leaves a shard log that is not sealed with fewer than half of its voters.",
 	Check: func(_ *harness.Run, o *harness.Observation) error {
-		if !isUnforcedRemoval(o.Entry) || !o.Before.Enables(view.GuardedRemovals) {
+		if !isUnforcedRemoval(o.Entry) || !o.Before.Enables(release.SafeRemovals) {
 			return nil
 		}
 		for log := range harness.PointersTo(o.Before.Logs) {

@@ -38,7 +38,7 @@ func TestUnnamedGates(t *testing.T) {
 		func compares() bool { return c.MinRelease >= release.V060 }
 		func standsIn() bool { return m.monitor != nil }
 		func guards() bool { return m.monitor != nil && m.monitor.IsCutOff() }
-		func asks() bool { return c.Enables(release.StandIns) }`
+		func asks() bool { return c.Enables(release.Proxies) }`
 	want := []string{"release.V060", "m.monitor != nil"}
 	if got := unnamedGates(t, "p.go", source); !slices.Equal(got, want) {
 		t.Errorf("found %q, want %q", got, want)
