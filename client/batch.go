@@ -16,26 +16,24 @@ const batchConcurrency = 16
 // PutAll writes several keys concurrently. It is not atomic: each key is a separate write, and readers may see some
 // before others. Use [Store.Write] for a transaction.
 //
-// The returned error joins one [*Error] for each key that failed. Plain writes are sent [WithoutIdempotencyKey],
-// because the cluster would keep all their keys in memory. The option [Committed] reports whether all writes were
-// committed.
+// The returned error joins one [*Error] for each key that failed. The option [Committed] reports whether all writes
+// were committed.
 func (s *Store) PutAll(ctx context.Context, values map[string]any, options ...Option) error {
-	var anyPlain atomic.Bool
+	var anyCausal atomic.Bool
 	err := forEachKey(slices.Collect(maps.Keys(values)), func(key string) error {
 		w := newSingleKeyWrite(newPutChange(key, values[key]), options)
 		if w.returnsToOptions() {
 			w.markInvalid(key, "PutAll accepts neither Previous nor ReturnRevision; use Put or Write")
 		}
-		w.bulk = w.idSource == randomIdempotencyKey
 		w.committed = new(bool)
 		_, err := s.sendWrite(ctx, w)
 		if !*w.committed {
-			anyPlain.Store(true)
+			anyCausal.Store(true)
 		}
 		return err
 	})
 	if result := newSingleKeyWrite(keyChange{}, options).committed; result != nil {
-		*result = !anyPlain.Load()
+		*result = !anyCausal.Load()
 	}
 	return err
 }
@@ -52,7 +50,7 @@ func (s *Store) DeletePrefix(ctx context.Context, prefix string) (deleted int, e
 	if prefix == "" {
 		return 0, &Error{Code: Invalid, Reason: "the prefix must not be empty, because that would delete every key"}
 	}
-	for page, err := range s.listPages(ctx, listing{Prefix: prefix, verifies: true}) {
+	for page, err := range s.listPages(ctx, listing{Prefix: prefix}) {
 		if err != nil {
 			return deleted, err
 		}

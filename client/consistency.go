@@ -9,8 +9,9 @@ import (
 // Consistency selects the guarantees of a call, and with them the replicas it needs. Set it for a Store in [Config],
 // and for single calls with [WithConsistency].
 //
-// A command is a write that a quorum commits before it is applied, and commands are strictly serializable. A plain
-// write needs only one replica, and is not isolated from concurrent writes of its key, not even from commands.
+// A call is either strong or causal, and never falls back from one to the other. A strong write is a command: a quorum
+// commits it before it is applied. A causal write needs only one replica. It can be lost with that replica's disk, and
+// of two concurrent writes of a key, one wins.
 type Consistency string
 
 // Consistency settings.
@@ -18,16 +19,14 @@ const (
 	// Strong makes every write a command and every read linearizable. Without a quorum, calls fail.
 	Strong Consistency = "strong"
 
-	// Default makes a write a command as long as any reachable node has a quorum. Otherwise it falls back to a plain
-	// write if it can, which [Config].OnFallback and [Committed] report. Reads are causally consistent, and come from a
-	// node with a quorum if there is one. They are linearizable, if possible, while the session holds a [Lease].
-	//
-	// In a shard whose replicas span regions, calls stay in the client's region: an unconditional Put or Delete is
-	// always plain there. Use Strong for keys of such a shard that also get conditional writes.
+	// Default is another name for Strong.
 	Default Consistency = "default"
 
-	// Available makes every write plain unless it has a condition, a bound or an option that needs a quorum. Reads are
-	// causally consistent, and come from the nearest replica.
+	// Available makes calls causal, and sends them to the nearest replica. A causal write has no idempotency key, so it
+	// is not retried after an unknown outcome.
+	//
+	// A write is still a command if it has a condition, a bound or another option that needs a quorum. So is every write
+	// of a guarded key, which is one that a command has changed based on its state.
 	Available Consistency = "available"
 )
 
@@ -55,24 +54,15 @@ func (s *Store) consistencyOf(ctx context.Context) Consistency {
 	return cmp.Or(c, s.consistency)
 }
 
-// quorumNeed indicates whether a call uses a quorum.
-type quorumNeed uint8
-
-const (
-	quorumIgnored   quorumNeed = iota // the nearest node serves the call
-	quorumPreferred                   // the call uses a quorum unless no reachable node has one
-	quorumRequired
-)
-
-// quorumNeedOf returns whether the request r uses a quorum. For a read, that makes it linearizable.
-func quorumNeedOf(r *request, c Consistency, sess *session) quorumNeed {
+// quorumAdvice returns the end of the error message for a call that has found no quorum.
+func (c *callState) quorumAdvice() string {
 	switch {
-	case r.longPoll, c == Strong, r.needsQuorum, r.idSource == callerIdempotencyKey:
-		return quorumRequired
-	case c == Available, r.plainByOption:
-		return quorumIgnored
-	case r.isWrite(), r.verifies, sess.holdsLease():
-		return quorumPreferred
+	case c.request.needsQuorum:
+		return ""
+	case c.strong:
+		return "; for a causal call, which needs no quorum, use client.Available"
+	case c.request.isWrite():
+		return "; the key takes only commands, which need a quorum"
 	}
-	return quorumIgnored
+	return ""
 }

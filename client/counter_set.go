@@ -7,9 +7,10 @@ import (
 // Add adds n to a counter and returns the new value. A counter is a key whose value is an integer, and a missing key
 // counts as 0. Add fails with [Invalid] if the key has any other value.
 //
-// With [AtLeast], [AtMost], a condition or a time to live, the addition needs a quorum. If it fails with [NotMet], Add
-// returns the current value of the counter. Other additions proceed without a quorum: during a partition both sides
-// accept them, each side returns its own sum, and no addition is lost.
+// If the addition fails with [NotMet], Add returns the current value of the counter.
+//
+// With the setting [Available], an addition without a bound, a condition or a time to live is causal, unless the key is
+// guarded: during a partition both sides accept it, each side returns its own sum, and the additions are merged later.
 //
 // Add(ctx, key, 1, AtMost(100), TTL(time.Minute)) is a rate limiter that admits 100 calls per window.
 func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option) (sum int64, err error) {
@@ -21,7 +22,7 @@ func (s *Store) Add(ctx context.Context, key string, n int64, options ...Option)
 }
 
 // Insert adds an element to a set. A set is a key whose value is a JSON array, so [Store.Get] can read it into a
-// slice. A missing key counts as an empty set. Changes made on both sides of a partition are merged.
+// slice. A missing key counts as an empty set. Concurrent causal changes are merged.
 //
 // Elements are compared as JSON values, so escapes, the notation of numbers and the order of fields do not matter.
 //

@@ -10,13 +10,9 @@
 //
 // # Consistency
 //
-// By default, a quorum commits every write as long as any reachable node has one, and reads are causally consistent.
-// Without a quorum, a write that does not need one falls back to a single replica, and Config.OnFallback reports that.
-// [Strong] never falls back, and makes reads linearizable. [Available] uses a quorum only if it must. Choose the
-// [Consistency] in [Config], or for a call with [WithConsistency].
-//
-// If the replicas of a shard span regions, the default stays in the client's region: an unconditional Put or Delete
-// does not use a quorum there.
+// By default, calls are [Strong]: a quorum commits every write, reads are linearizable, and both fail without a quorum.
+// With [Available], calls are causally consistent, and need only the nearest replica. Choose the [Consistency] in
+// [Config], or for a call with [WithConsistency].
 //
 // # Sessions
 //
@@ -43,15 +39,14 @@
 //
 // # Retries and idempotency keys
 //
-// A write carries a generated idempotency key. If the response is lost, the client retries at any node, and the
-// cluster replays the original response. A write is therefore applied exactly once, and the caller learns its
-// outcome, even during node failures and resharding. The exception is a plain Put or Delete, which does not wait for a
-// quorum: it can be applied twice if its retry overtakes the replication of the first attempt.
+// A command carries a generated idempotency key. If the response is lost, the client retries at any node, and the
+// cluster replays the original response. A command is therefore applied exactly once, and the caller learns its
+// outcome, even during node failures and resharding. A causal write has no idempotency key, and moves to another node
+// only if it was certainly not applied.
 //
-// A write still fails with [Unknown] if the context or Config.Patience expires first, if there has been no quorum for
-// 10 s, or if it had no idempotency key. A write has none with [WithoutIdempotencyKey], and if it is a plain
-// transaction or a plain change of a counter or set. After Unknown, read the key and decide whether to write again. The
-// read may miss a plain write for as long as the node that accepted it is down.
+// A write fails with [Unknown] if a response is lost and it has no idempotency key, if the context or Config.Patience
+// expires first, or if there has been no quorum for 10 s. After Unknown, read the key and decide whether to write
+// again. The read may miss a causal write for as long as the node that accepted it is down.
 //
 // [Repeatable] marks a write that is safe to apply twice. [IdempotencyKey] sets your own idempotency key, so that
 // another process can retry the write.
@@ -82,7 +77,7 @@
 // # Reading order
 //
 //	store.go, errors.go                  Config and New; Error and its codes
-//	consistency.go                       the settings, and which calls use a quorum
+//	consistency.go                       the settings
 //	get_put_delete.go, write_options.go  Get, Put, Delete and Touch; write options
 //	counter_set.go                       Add, Insert and Remove
 //	write_parts.go, write.go             the change to one key; Write, and the encoding of all writes
@@ -100,15 +95,13 @@
 //	route.go, probe.go                   the clock, the waiting and the probes for that policy
 //	failover.go, http_request.go         the retry state of all calls; a single HTTP request
 //	response_json.go                     decoding the common responses without package json
-//	read_call.go                         hedged reads, linearizable reads, and avoiding isolated nodes
-//	write_call.go, write_attempt.go      the retries and the fallback of a write; the parameters of one attempt
-//	detour.go                            leaving a node without a quorum in a shard that spans regions
-//	idempotency.go                       when an idempotency key is sent, reused or dropped
+//	read_call.go                         hedged reads and linearizable reads
+//	write_call.go, write_attempt.go      the retries of a write; the parameters of one attempt
+//	idempotency.go                       whether a write may have been applied, and when retries stop
 //	idempotency_stream.go                generating idempotency keys
 //	idempotency_deadline.go              their deadlines, and releasing their records
 //	upload_time.go                       the extra time that a large value needs on a slow link
 //	node_set.go, discovery.go            the known nodes and their clocks; member discovery
-//	node_regions.go                      which shards span regions
 //	session.go, token_prune.go           the tokens of a session; pruning redundant tokens
 //	token_merge.go                       merging the remaining tokens on a node
 //	cluster_identity.go                  which cluster the client belongs to, and when it follows a new one

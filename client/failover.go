@@ -22,8 +22,7 @@ func (s *Store) callWithFailover(ctx context.Context, r *request) (*nodeResponse
 	}
 	c := callState{
 		store: s, request: r, session: sess, tokens: sess.beginCall(s, r.scope),
-		consistency: consistency, quorum: quorumNeedOf(r, consistency, sess),
-		route: route{store: s, slot: r.slot, Route: policy.Route{SeveralKeys: r.severalKeys}},
+		strong: consistency != Available, route: route{store: s, slot: r.slot},
 	}
 	timeout := s.timeout
 	if r.longPoll {
@@ -71,8 +70,7 @@ type callState struct {
 	store       *Store
 	request     *request
 	session     *session
-	consistency Consistency
-	quorum      quorumNeed
+	strong      bool // the setting is not Available
 	route       route
 	refused     bool     // a node has reported that it has no quorum
 	hasTurn     bool     // the call counts toward maxConcurrentCalls
@@ -103,10 +101,6 @@ func (c *callState) startRound(goal policy.Goal) {
 		c.roundTokens = tokensFromSameClusterAsFirst(c.roundTokens)
 	}
 }
-
-// staysInRegion reports whether the default setting leaves the call with the nearest node, because a quorum of its
-// shard would involve other regions.
-func (c *callState) staysInRegion() bool { return c.store.nodes.isMultiRegion(c.request.slot) }
 
 // acceptToken adds the token of a response to the session.
 func (c *callState) acceptToken(o *attemptOutcome) {
@@ -157,5 +151,13 @@ func (c *callState) timeoutError(ctx context.Context) error {
 		err = *c.lastErr
 	}
 	err.Cause = ctx.Err()
+	return c.withAdvice(err)
+}
+
+// withAdvice returns the final error of a call. If a node had no quorum, it adds what the caller can do about that.
+func (c *callState) withAdvice(err Error) *Error {
+	if c.refused {
+		err.Reason += c.quorumAdvice()
+	}
 	return &err
 }

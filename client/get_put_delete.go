@@ -27,14 +27,13 @@ func (s *Store) Get(ctx context.Context, key string, into any) (exists bool, err
 	return true, decodeValue(key, a.Value, into)
 }
 
-// get reads a key and returns the node's response. With verify, the setting Default makes the read linearizable if it
-// can.
-func (s *Store) get(ctx context.Context, key string, verify bool) (*nodeResponse, error) {
+// get reads a key and returns the node's response. forUpdate means that a command will follow.
+func (s *Store) get(ctx context.Context, key string, forUpdate bool) (*nodeResponse, error) {
 	if key == "" {
 		return nil, &Error{Code: Invalid, Reason: emptyKeyReason}
 	}
 	r := newSingleKeyRequest(http.MethodGet, key)
-	r.verifies = verify
+	r.needsQuorum = forUpdate
 	return s.callWithFailover(ctx, r)
 }
 

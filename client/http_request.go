@@ -20,10 +20,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/shard"
 )
 
-const (
-	tokenHeader  = "X-Causal-Metadata"
-	quorumHeader = "Sequitur-Quorum"
-)
+const tokenHeader = "X-Causal-Metadata"
 
 // request describes the HTTP request of a call, independently of the node that it is sent to.
 type request struct {
@@ -36,22 +33,17 @@ type request struct {
 	recordSlot shard.Slot // the slot of a write's smallest key, which keeps its idempotency record
 	homeSlot   shard.Slot // replaces recordSlot on a stream with an end: the slot of its smallest counter, if it has one
 
-	severalKeys bool // it is a transaction whose keys may be in different shards
+	needsQuorum bool // the caller's method needs a quorum with every setting
 	longPoll    bool // it waits for a lease, and writes nothing
-	verifies    bool // it is a read that checks whether an earlier one was current
 	revisions   bool // send preferRevisions
 
 	// The remaining fields apply to writes only.
-	condition     [2]string // name and value of a conditional header; empty if unconditional
-	replicas      string    // the query parameter w; "" if unset
-	requireQuorum bool      // send quorum=true
-	repeatable    bool      // applying the write twice is harmless
-	needsQuorum   bool      // the write needs a quorum even without an idempotency key
-	plainByOption bool      // the caller's options select a write that waits for no quorum
-	bulk          bool      // it is one of many, so it has an idempotency key only as a command
-	acquires      bool      // it acquires a lease, so releaseAbandoned may retry it after its call
-	idSource      idempotencyKeySource
-	id            string // the idempotency key, if idSource is callerIdempotencyKey
+	condition  [2]string // name and value of a conditional header; empty if unconditional
+	replicas   string    // the query parameter w; "" if unset
+	repeatable bool      // applying the write twice is harmless
+	acquires   bool      // it acquires a lease, so releaseAbandoned may retry it after its call
+	idSource   idempotencyKeySource
+	id         string // the idempotency key, if idSource is callerIdempotencyKey
 
 	// The call reports its outcome in these fields.
 	committed    *bool  // if not nil, receives whether a quorum committed the write
@@ -95,7 +87,6 @@ type nodeResponse struct {
 	status     int
 	late       bool // the write came after its deadline
 	retryAfter bool // the response has a Retry-After header
-	noQuorum   bool // the node served the read although it has no quorum, so the result may be far behind
 }
 
 // needsQuorum is the requirement of a request that was rejected for lack of a quorum.
@@ -247,7 +238,6 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	resp := &nodeResponse{
 		status:     response.StatusCode,
 		retryAfter: response.Header.Get("Retry-After") != "",
-		noQuorum:   response.Header.Get(quorumHeader) == "none",
 		Revision:   Revision(response.Header.Get(revisionHeader)),
 	}
 	if parseErr := resp.decode(text); parseErr != nil && resp.status < http.StatusBadRequest {
@@ -260,6 +250,9 @@ func (s *Store) roundTrip(ctx context.Context, n *node, r *request, path string,
 	}
 	if resp.Needs == needsQuorum && !response.Close && s.ownTransport != nil && s.nodes.isIndirect(n) {
 		s.ownTransport.CloseIdleConnections() // the node has closed its connection, but a proxy has kept this one open
+	}
+	if resp.Torn { // only a node of 0.7.0 returns such a page unasked
+		return skippedNode(n, r, "the page is torn: a replica lags, or its keys change too fast")
 	}
 	code := resp.errorCode(r)
 	if code == codeDropMetadata {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A write carries an idempotency key, and the cluster replays the original response to every retry. A write with an
+// A command carries an idempotency key, and the cluster replays the original response to every retry. One with an
 // unknown outcome can therefore be retried, but only at nodes that have reported how long they keep idempotency keys.
 
 // idempotencyKeyHeader is deliberately in lower case. With the canonical spelling, Idempotency-Key, net/http would
@@ -17,9 +17,8 @@ const idempotencyKeyHeader = "idempotency-key"
 const generatedKeyPrefix = "sequitur-auto-"
 
 const (
-	generatedKeyWindow  = 5 * time.Minute  // how long, at most, nodes keep a key with generatedKeyPrefix
-	singleReplicaWindow = time.Minute      // how long, at most, nodes keep the idempotency key of a write with w=1
-	quorumLossTimeout   = 10 * time.Second // retries stop after this long without a quorum; elections take less
+	generatedKeyWindow = 5 * time.Minute  // how long, at most, nodes keep a key with generatedKeyPrefix
+	quorumLossTimeout  = 10 * time.Second // retries stop after this long without a quorum; elections take less
 )
 
 // idempotencyKeySource says whether a write's idempotency key is generated at random, supplied by the caller, or
@@ -48,15 +47,9 @@ type retryState struct {
 	missedQuorum  bool      // the current round has found no quorum
 }
 
-// generatesKey reports whether the client generates an idempotency key for the write.
-func (c *writeCall) generatesKey() bool {
-	wouldBecomeCommand := c.consistency == Available && c.quorum == quorumIgnored && c.request.method == http.MethodPost
-	return c.request.idSource == randomIdempotencyKey && !wouldBecomeCommand
-}
-
 // recordUnknownOutcome records an attempt with an unknown outcome and reports whether the write may be retried.
 func (c *writeCall) recordUnknownOutcome(ctx context.Context, o *attemptOutcome) bool {
-	wait := time.Second     // a plain write that the node has forwarded is applied within a second, or never
+	wait := time.Second     // a causal write that the node has forwarded is applied within a second, or never
 	if o.isUnresponsive() { // the request may still be in transit
 		wait += max(0, maxWriteDelay+o.upload-time.Since(o.sent))
 	}
@@ -67,18 +60,12 @@ func (c *writeCall) recordUnknownOutcome(ctx context.Context, o *attemptOutcome)
 		c.retryDeadline = limit // half of the window is a margin for clock skew and for delays in the cluster
 	}
 	c.maybeApplied = true
-	if o.id == "" {
+	if o.id == "" { // the cluster cannot recognize a retry
 		c.id = ""
 		c.retryDeadline = time.Time{}
-	}
-	if o.id == "" || o.singleReplica { // the cluster might not recognize an immediate retry as a duplicate
 		c.waitForEarlierAttempts(ctx)
 	}
-	if o.id != "" || c.request.repeatable {
-		return true
-	}
-	c.probing = o.sendQuorum && c.prefersCommand() && c.request.method != http.MethodPost && !o.isUnresponsive()
-	return c.probing
+	return o.id != "" || c.request.repeatable
 }
 
 // waitForEarlierAttempts waits until every earlier attempt of this write has either been applied or expired, so that a
@@ -103,41 +90,15 @@ func (c *writeCall) leaveSharedStream(o *attemptOutcome) bool {
 	return true
 }
 
-// prepareResend handles a write that a node rejected only because it could not make it a command, if no other
-// address needs to be tried. It reports whether the caller should resend the write to the same address: unchanged if
-// that may lead to another node, and otherwise as a plain write, if that is safe.
-func (c *writeCall) prepareResend(ctx context.Context, o *attemptOutcome) bool {
-	if o.id == "" || o.needs() != needsQuorum {
-		return false
+// recordMissingQuorum starts the time for quorumLossTimeout if the retry o was rejected for lack of a quorum.
+func (c *writeCall) recordMissingQuorum(o *attemptOutcome) {
+	if !c.maybeApplied || o.id == "" || o.needs() != needsQuorum {
+		return
 	}
-	if c.maybeApplied {
-		c.missedQuorum = true
-		if c.noQuorumSince.IsZero() {
-			c.noQuorumSince = time.Now()
-		}
+	c.missedQuorum = true
+	if c.noQuorumSince.IsZero() {
+		c.noQuorumSince = time.Now()
 	}
-	switch {
-	case o.err.Code != Unavailable, c.quorum == quorumRequired, c.prefersCommand(), c.fellBack:
-		return false
-	case c.request.allowsSingleReplica() && !c.maybeApplied && !o.singleReplica:
-		return true // the response has shown that the shard spans regions
-	case c.quorum == quorumPreferred && !c.route.isRuledOut(o.node):
-		return true // a load balancer may choose a node with a quorum for the same command
-	case c.takeDetour(ctx, o.node):
-		return false
-	}
-	c.fellBack = c.tryDropIdempotencyKey(ctx)
-	return c.fellBack
-}
-
-// tryDropIdempotencyKey drops the idempotency key if that is safe, and reports whether it did.
-func (c *writeCall) tryDropIdempotencyKey(ctx context.Context) bool {
-	if c.request.idSource == callerIdempotencyKey || c.maybeApplied && !c.request.repeatable {
-		return false
-	}
-	c.id, c.retryDeadline = "", time.Time{}
-	c.waitForEarlierAttempts(ctx)
-	return true
 }
 
 // resetNoQuorumTimer is called before the client tries all nodes again. It resets the timer that measures how long the
@@ -150,13 +111,13 @@ func (o *retryState) resetNoQuorumTimer() {
 }
 
 // giveUpReason returns why a write that may have been applied cannot be retried any longer, or "" if it can.
-func (c *writeCall) giveUpReason(ctx context.Context) string {
+func (c *writeCall) giveUpReason() string {
 	switch {
 	case c.maybeApplied && c.cluster != "" && c.cluster != c.store.identity.current():
 		return "stopped retrying because the cluster was replaced"
-	case !c.retryDeadline.IsZero() && hasPassed(c.retryDeadline) && !c.tryDropIdempotencyKey(ctx):
+	case !c.retryDeadline.IsZero() && hasPassed(c.retryDeadline):
 		return "stopped retrying because the idempotency key may have expired"
-	case c.missedQuorum && c.route.peek() == nil && time.Since(c.noQuorumSince) >= quorumLossTimeout && !c.request.repeatable:
+	case c.missedQuorum && c.route.peek() == nil && time.Since(c.noQuorumSince) >= quorumLossTimeout:
 		return "stopped retrying because no quorum is available to determine the outcome"
 	}
 	return ""
@@ -186,7 +147,7 @@ func (c *writeCall) unknownOutcomeError(ctx context.Context, reason string) erro
 	if reason != "" {
 		err.Reason += "; " + reason
 	}
-	return &err
+	return c.withAdvice(err)
 }
 
 // sleepContext waits for d or until ctx ends, and reports whether ctx is still active.

@@ -147,7 +147,6 @@ func (s *Store) releaseStreams() {
 // sendRelease tries each node once, until one has accepted the release.
 func (s *Store) sendRelease(ctx context.Context, body []byte, deadline int64) {
 	nodes := route{store: s, slot: -1}
-	nodes.NewRound(time.Now())
 	for n := nodes.next(); n != nil && ctx.Err() == nil; n = nodes.next() {
 		header := [2]string{deadlineHeader, strconv.FormatInt(deadline, 10)}
 		response, err := s.sendHTTP(ctx, n, http.MethodPost, releasePath, body, nil, header)

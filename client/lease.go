@@ -24,9 +24,6 @@ var (
 //
 // A paused process may resume without having noticed that its lease has expired. To be safe, pass [Holding] to its
 // writes, and pass the fencing token [Lease.FencingToken] to other systems.
-//
-// With the setting [Default], the reads of the session that acquired the lease are linearizable until it ends, so the
-// holder sees the committed writes of earlier holders.
 type Lease struct {
 	store    *Store
 	key      string
@@ -71,7 +68,6 @@ func (s *Store) TryAcquire(ctx context.Context, key string, holder any, ttl time
 	if time.Since(begin) >= l.ttl {
 		l.cancel(ErrLeaseLost)
 	}
-	s.sessionOf(ctx).addLease(l)
 	go l.keepAlive(begin)
 	return l, nil
 }
@@ -127,8 +123,6 @@ func withLeaseSession(ctx context.Context) context.Context {
 // [ErrLeaseLost] or [ErrLeaseReleased]. The context carries the values of the one that the lease was acquired with,
 // including its session.
 func (l *Lease) Context() context.Context { return l.ctx }
-
-func (l *Lease) hasEnded() bool { return l.ctx.Err() != nil }
 
 // FencingToken returns the fencing token of the lease, which is greater than that of every earlier holder of the key.
 func (l *Lease) FencingToken() int64 { return l.number }

@@ -76,6 +76,7 @@ func (s *Store) leaveQueue(key, ticket string) {
 func (s *Store) sendToQueue(ctx context.Context, key, action, ticket string) (*nodeResponse, error) {
 	r := newSingleKeyRequest(http.MethodPost, key)
 	r.longPoll = true
+	r.needsQuorum = true
 	r.body, _ = json.Marshal(map[string]string{action: ticket}) // strings always encode
 	return s.callWithFailover(withLeaseSession(ctx), r)
 }

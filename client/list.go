@@ -154,10 +154,12 @@ func (s *Store) RangeEntries(ctx context.Context, r Range) iter.Seq2[Entry, erro
 // Page is a page of a listing.
 type Page struct {
 	Entries []Entry
-	Torn    bool // the page may show part of a transaction, or a value without the writes that it depends on
+
+	// Deprecated: Torn is always false, because the client requests a torn page again.
+	Torn bool
 }
 
-// Pages is like [Store.Entries], but yields whole pages. Each is causally consistent unless it is torn.
+// Pages is like [Store.Entries], but yields whole pages. Each is causally consistent.
 func (s *Store) Pages(ctx context.Context, prefix string) iter.Seq2[Page, error] {
 	return func(yield func(Page, error) bool) {
 		for a, err := range s.listPages(ctx, listing{Prefix: prefix, values: true}) {
@@ -165,7 +167,7 @@ func (s *Store) Pages(ctx context.Context, prefix string) iter.Seq2[Page, error]
 				yield(Page{}, err)
 				return
 			}
-			if !yield(Page{Entries: a.entries(), Torn: a.Torn}, nil) {
+			if !yield(Page{Entries: a.entries()}, nil) {
 				return
 			}
 		}
@@ -180,7 +182,7 @@ func (s *Store) Snapshot(ctx context.Context, prefix string) ([]Entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		if a.Next != "" || a.Torn {
+		if a.Next != "" {
 			break
 		}
 		return a.entries(), nil
@@ -199,7 +201,6 @@ type listing struct {
 	delimiter string
 	values    bool // the pages include the values
 	revisions bool // they also include the revisions
-	verifies  bool // the setting Default makes the pages linearizable if it can
 }
 
 // firstQuery returns the query for the first page, without its limit.
@@ -234,7 +235,6 @@ func (s *Store) listPages(ctx context.Context, l listing) iter.Seq2[*nodeRespons
 				path:      listPath + "?" + query.Encode(),
 				scope:     l.Prefix,
 				slot:      -1,
-				verifies:  l.verifies,
 				revisions: l.revisions,
 			})
 			if err == nil {

@@ -3,6 +3,7 @@ package client
 import (
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -55,8 +56,8 @@ type nodeSet struct {
 	shards        [shard.Slots]string // the shard of each slot, learned from responses
 	lastDiscovery time.Time
 	discovering   bool
-	multiRegion   map[string]bool // by shard, whether its replicas span regions; for "", whether all shards do
-	configErr     string          // why the configured nodes are unusable; "" if they are usable
+	multiRegion   bool   // the replicas of every shard span regions
+	configErr     string // why the configured nodes are unusable; "" if they are usable
 }
 
 // newNode returns a node about which nothing is known. It does not add it to the set.
@@ -209,6 +210,21 @@ func (s *nodeSet) windowOf(n *node) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return n.window
+}
+
+// recordRegions records whether every shard spans regions, according to the status of a node.
+func (s *nodeSet) recordRegions(st *clusterStatus) {
+	inOneRegion := func(m clusterMember) bool { return m.Shard != "" && !slices.Contains(st.MultiRegion, m.Shard) }
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.multiRegion = len(st.MultiRegion) > 0 && !slices.ContainsFunc(st.Nodes, inOneRegion)
+}
+
+// isMultiRegion reports whether the replicas of every shard span regions.
+func (s *nodeSet) isMultiRegion() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.multiRegion
 }
 
 // recordLatency records the duration of a status request to n.

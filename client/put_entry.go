@@ -15,7 +15,7 @@ const maxExpiryWrites = 3
 // so PutEntry accepts neither a condition nor the option [IdempotencyKey].
 //
 // If the entry has already expired, PutEntry deletes its key and reports false. The option [TTL] applies only to an entry
-// without an expiry time. Like [Store.PutAll], PutEntry sends plain writes without an idempotency key.
+// without an expiry time.
 func (s *Store) PutEntry(ctx context.Context, entry Entry, options ...Option) (stored bool, err error) {
 	if entry.Expires.IsZero() {
 		_, err := s.sendEntryWrite(ctx, newSingleKeyWrite(newPutChange(entry.Key, entry.Value), options))
@@ -62,6 +62,5 @@ func (s *Store) sendEntryWrite(ctx context.Context, w *writeBuilder) (*nodeRespo
 	if w.returnsToOptions() {
 		w.markInvalid("", "PutEntry accepts neither Previous nor ReturnRevision; use Put")
 	}
-	w.bulk = w.idSource == randomIdempotencyKey
 	return s.sendWrite(ctx, w)
 }

@@ -15,9 +15,6 @@ const (
 	// leader, so a second request rarely helps, and would add load when the leader is busy.
 	linearizableHedgeDelay = 200 * time.Millisecond
 
-	// lastResortDelay is how long a read that has a response from a node without a quorum waits for a better one.
-	lastResortDelay = 500 * time.Millisecond
-
 	// maxDoublings limits the pause of a read that is already in flight at every node.
 	maxDoublings = 10
 )
@@ -29,9 +26,6 @@ type readCall struct {
 	outcomes   chan attemptOutcome
 	done       chan struct{} // closed when the call returns
 	hedgeDelay time.Duration // how long the read waits before it also tries the next node
-
-	lastResort   *attemptOutcome  // a response from a node without a quorum; nil if none
-	lastResortAt <-chan time.Time // fires when the search for a better response ends
 }
 
 func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
@@ -45,7 +39,6 @@ func (c *readCall) run(ctx context.Context) (*nodeResponse, error) {
 		c.hedgeDelay += linearizableHedgeDelay
 	}
 	c.startRound()
-	c.takeDetour(ctx, nil)
 	if _, ok := c.store.transport.(*http.Transport); ok || c.store.ownTransport != nil {
 		return c.tryNodesFromCaller(ctx)
 	}
@@ -74,7 +67,7 @@ func (c *readCall) tryNodesFromCaller(ctx context.Context) (resp *nodeResponse, 
 	}
 	defer close(c.done)
 	if o.err != nil && ctx.Err() != nil {
-		return c.handleEndOfContext(ctx)
+		return nil, c.handleEndOfContext(ctx)
 	}
 	if resp, done, err := c.handleOutcome(ctx, &o); done {
 		return resp, err
@@ -100,21 +93,13 @@ func (c *readCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
 	}
 }
 
-func (c *readCall) isLinearizable() bool { return c.quorum != quorumIgnored && !c.request.longPoll }
-
-// avoidsIsolatedNodes reports whether a causal read looks for a node that has a quorum.
-func (c *readCall) avoidsIsolatedNodes() bool {
-	return c.consistency == Default && !c.staysInRegion() && !c.session.isStranded()
-}
+func (c *readCall) isLinearizable() bool { return c.strong && !c.request.longPoll }
 
 func (c *readCall) startRound() {
-	c.route.MayFallBack = c.quorum == quorumPreferred
 	switch {
-	case c.lastResort != nil:
-		c.callState.startRound(policy.Fresher)
 	case c.isLinearizable():
 		c.callState.startRound(policy.Leader)
-	case c.quorum != quorumIgnored || c.avoidsIsolatedNodes():
+	case c.request.longPoll:
 		c.callState.startRound(policy.WithQuorum)
 	default:
 		c.callState.startRound(policy.AnyNode)
@@ -123,10 +108,9 @@ func (c *readCall) startRound() {
 
 // readAttempt holds the parameters of one attempt, which runs while the state of its call changes.
 type readAttempt struct {
-	node         *node
-	tokens       []string
-	linearizable bool
-	began        time.Time
+	node   *node
+	tokens []string
+	began  time.Time
 }
 
 // nextNode returns the node for the next attempt, or nil if the call must wait.
@@ -139,9 +123,7 @@ func (c *readCall) nextNode() *node {
 
 // beginAttempt returns an attempt at n, and counts it as in flight.
 func (c *readCall) beginAttempt(n *node) readAttempt {
-	// A node without a quorum refuses a linearizable read and closes the connection, so a load balancer chooses again.
-	repeated := c.lastResort != nil && c.route.Refusals(&n.Endpoint) > 0
-	a := readAttempt{node: n, tokens: c.roundTokens, linearizable: c.isLinearizable() || repeated, began: time.Now()}
+	a := readAttempt{node: n, tokens: c.roundTokens, began: time.Now()}
 	c.inFlight = append(c.inFlight, a)
 	return a
 }
@@ -155,7 +137,7 @@ func (c *readCall) supervise(ctx context.Context, abort context.CancelCauseFunc,
 // send makes an attempt, and returns its outcome. abort cancels ctx.
 func (c *readCall) send(ctx context.Context, abort context.CancelCauseFunc, a readAttempt) (o attemptOutcome) {
 	defer abort(nil)
-	if a.linearizable {
+	if c.isLinearizable() {
 		o = c.store.readLinearizablyAtNode(ctx, a.node, c.request, a.tokens)
 	} else {
 		o = c.store.readAtNode(ctx, a.node, c.request, a.tokens)
@@ -239,34 +221,17 @@ func (c *readCall) waitForOutcome(ctx context.Context) (resp *nodeResponse, done
 	case <-time.After(c.timeUntilNextAttempt()):
 		c.prepareNextAttempt()
 		return nil, false, nil
-	case <-c.lastResortAt:
-		c.markPendingNodesSlow()
-		c.session.markStranded()
-		return c.finish(c.lastResort)
 	case <-ctx.Done():
-		resp, err = c.handleEndOfContext(ctx)
-		return resp, true, err
+		return nil, true, c.handleEndOfContext(ctx)
 	}
 }
 
-// handleEndOfContext returns the result of a call that was canceled or has timed out.
-func (c *readCall) handleEndOfContext(ctx context.Context) (resp *nodeResponse, err error) {
+// handleEndOfContext returns the error of a call that was canceled or has timed out.
+func (c *readCall) handleEndOfContext(ctx context.Context) error {
 	if !c.request.longPoll {
-		c.markPendingNodesSlow()
-	}
-	if c.lastResort == nil {
-		return nil, c.timeoutError(ctx)
-	}
-	resp, _, err = c.finish(c.lastResort)
-	return resp, err
-}
-
-// markPendingNodesSlow marks the nodes that have not responded as slow, unless they may be waiting for a write of the
-// session that only a node without a quorum has.
-func (c *readCall) markPendingNodesSlow() {
-	if c.lastResort == nil || len(c.roundTokens) == 0 {
 		c.markNodesSlow(c.inFlight)
 	}
+	return c.timeoutError(ctx)
 }
 
 // markNodesSlow records that the given attempts got no response in time, so that later calls try their nodes last.
@@ -279,69 +244,30 @@ func (c *readCall) markNodesSlow(attempts []readAttempt) {
 // handleOutcome processes the result of sending the request to one node, and reports whether the call is done.
 func (c *readCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
 	i := slices.IndexFunc(c.inFlight, func(a readAttempt) bool { return a.node == o.node })
-	if o.err == nil && (!o.response.noQuorum || c.staysInRegion()) {
+	if o.err == nil {
 		c.markNodesSlow(c.inFlight[:i])
 	}
 	c.inFlight = slices.Delete(c.inFlight, i, i+1)
-	if o.err == nil && o.response.noQuorum && c.consistency == Default {
-		c.route.recordFailure(o.node, policy.NoQuorum, o.sent)
-	}
 	switch {
-	case o.err == nil && (!o.response.noQuorum || !c.avoidsIsolatedNodes()):
-		return c.finish(o)
 	case o.err == nil:
-		// Its token stays out of the session for now, because it may cover writes that the other nodes cannot get.
-		c.route.Goal = policy.Fresher
-		if c.lastResort == nil {
-			c.lastResort = o
-			c.lastResortAt = time.After(lastResortDelay)
-		}
+		return c.finish(o)
 	case o.err.Code == codeDropMetadata:
 		c.lastErr = o.err
 		c.dropRejectedTokens(o.seen)
 		c.startRound()
-	case !o.isTransient() && c.lastResort != nil: // a linearizable read has lower limits
-		return c.finish(c.lastResort)
 	case !o.isTransient(), isUntrusted(o.err.Cause) && c.hasNoAlternative():
 		return c.finish(o)
 	default:
-		c.handleTransientFailure(ctx, o)
-	}
-	if c.lastResort != nil && !c.mayFindQuorum(ctx) {
-		return c.finish(c.lastResort)
+		if o.needs() != "" || !c.refused { // a missing quorum is a more useful error than a refused connection
+			c.lastErr = o.err
+		}
+		c.recordFailure(ctx, o)
 	}
 	return nil, false, nil
 }
 
-// hasNoAlternative reports whether the round has no further node, no attempt is in flight, and there is no last resort.
-func (c *readCall) hasNoAlternative() bool {
-	return c.route.peek() == nil && len(c.inFlight) == 0 && c.lastResort == nil
-}
-
-// handleTransientFailure records a failed attempt. A read that only prefers a quorum becomes causal if there is none.
-func (c *readCall) handleTransientFailure(ctx context.Context, o *attemptOutcome) {
-	if o.needs() != "" || !c.refused { // a missing quorum is a more useful error than a refused connection
-		c.lastErr = o.err
-	}
-	c.recordFailure(ctx, o)
-	if c.quorum == quorumPreferred && c.route.noQuorumReachable(ctx) {
-		c.quorum = quorumIgnored
-		c.startRound()
-	}
-}
-
-// mayFindQuorum reports whether a node that has not responded yet may have a quorum.
-func (c *readCall) mayFindQuorum(ctx context.Context) (found bool) {
-	c.store.discoverMembersIfDue() // a new client may not know the other nodes yet
-	began := time.Now()
-	c.route.await(ctx, func(p *policy.Policy, now time.Time) bool {
-		mayBeFresh := func(a readAttempt) bool { return a.node.MayBeFresh(now, &c.route.Route) }
-		found = p.Next(now, &c.route.Route) != nil || slices.ContainsFunc(c.inFlight, mayBeFresh)
-		waited := now.Sub(began)
-		return found || waited >= lastResortDelay || !c.store.nodes.mayFindNodes(waited)
-	})
-	return found
-}
+// hasNoAlternative reports whether the round has no further node, and no attempt is in flight.
+func (c *readCall) hasNoAlternative() bool { return c.route.peek() == nil && len(c.inFlight) == 0 }
 
 // finish ends the call with the outcome o.
 func (c *readCall) finish(o *attemptOutcome) (resp *nodeResponse, done bool, err error) {

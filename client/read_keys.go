@@ -16,28 +16,26 @@ const maxShortQueryBytes = 4000
 // Read reads up to 10,000 keys from one consistent snapshot, which contains either all or none of the changes of any
 // [Store.Write]. Missing keys are omitted from the result.
 func (s *Store) Read(ctx context.Context, keys ...string) (map[string]Entry, error) {
-	entries, _, err := s.read(ctx, keys, false)
-	return entries, err
+	return s.read(ctx, request{}, keys)
 }
 
-// read implements Read, and also reports whether the read was linearizable. With verify, the setting Default makes it
-// so if it can.
-func (s *Store) read(ctx context.Context, keys []string, verify bool) (entries map[string]Entry, current bool, err error) {
-	a, err := s.sendRead(ctx, request{verifies: verify}, keys)
+// read implements Read. r is as for sendRead.
+func (s *Store) read(ctx context.Context, r request, keys []string) (map[string]Entry, error) {
+	a, err := s.sendRead(ctx, r, keys)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	entries = make(map[string]Entry, len(a.Entries))
+	entries := make(map[string]Entry, len(a.Entries))
 	for _, listed := range a.Entries {
 		entries[string(listed.Key)] = listed.entry()
 	}
-	return entries, a.Committed, nil
+	return entries, nil
 }
 
 // sendRead completes r as a read of keys, and sends it. It puts the keys into the body if they are too long for a URL.
 func (s *Store) sendRead(ctx context.Context, r request, keys []string) (*nodeResponse, error) {
 	if len(keys) == 0 {
-		return &nodeResponse{Committed: true}, nil
+		return new(nodeResponse), nil
 	}
 	if slices.Contains(keys, "") {
 		return nil, &Error{Code: Invalid, Reason: emptyKeyReason}

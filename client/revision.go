@@ -60,8 +60,8 @@ func (s *Store) ReadItems(ctx context.Context, keys ...string) (map[string]Item,
 // IfRevision makes a write fail with [NotMet] unless the key exists and has the given revision. An empty revision is
 // [Invalid]; use [IfAbsent] for a missing key.
 //
-// It can be combined with another condition. Add [IfMatch] if the key also gets plain writes, since concurrent ones can
-// have the same revision.
+// It can be combined with another condition. Add [IfMatch] if the key is not guarded and gets causal writes, since
+// concurrent ones can have the same revision.
 func IfRevision(r Revision) Option {
 	return Option{applyKey: func(c *keyChange) {
 		c.revision = r

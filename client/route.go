@@ -7,7 +7,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
-// A call that is about to fall back waits briefly for a running discovery if the previous one is older than
+// A watch that searches for a quorum waits briefly for a running discovery if the previous one is older than
 // maxDiscoveryAge, because a node that was down may have returned with a quorum.
 const (
 	maxDiscoveryAge  = 5 * time.Second
@@ -34,10 +34,9 @@ func (r *route) unlock() { r.store.nodes.mu.Unlock() }
 // startRound starts a round, and any discovery and probes that are due.
 func (r *route) startRound(goal policy.Goal) {
 	r.store.discoverMembersIfDue()
-	now := time.Now()
 	r.Goal = goal
-	r.NewRound(now)
-	due := r.lock().DueProbes(now)
+	r.NewRound()
+	due := r.lock().DueProbes(time.Now())
 	r.unlock()
 	r.store.startProbes(due)
 }
@@ -76,13 +75,6 @@ func (r *route) recordFailure(n *node, failure policy.Failure, began time.Time) 
 	r.store.startProbes(due)
 }
 
-// isRuledOut reports whether n has refused the call often enough to show that it leads to no quorum.
-func (r *route) isRuledOut(n *node) bool {
-	r.lock()
-	defer r.unlock()
-	return r.IsRuledOut(time.Now(), &n.Endpoint)
-}
-
 // takeRetry takes one retry from the client's budget, and reports whether there was one.
 func (r *route) takeRetry() bool {
 	p := r.lock()
@@ -103,19 +95,7 @@ func (r *route) await(ctx context.Context, done func(p *policy.Policy, now time.
 	}
 }
 
-// noQuorumReachable reports whether every reachable replica has shown that it has no quorum.
-func (r *route) noQuorumReachable(ctx context.Context) (exhausted bool) {
-	r.store.discoverMembersIfDue()
-	began := time.Now()
-	r.await(ctx, func(p *policy.Policy, now time.Time) bool {
-		verdict := p.Search(now, &r.Route)
-		exhausted = verdict == policy.Exhausted && !r.store.nodes.mayFindNodes(now.Sub(began))
-		return exhausted || verdict == policy.Possible
-	})
-	return exhausted
-}
-
-// mayFindNodes reports whether a call that has waited for the given time should wait longer for a discovery. The caller
+// mayFindNodes reports whether a watch that has waited for the given time should wait longer for a discovery. The caller
 // must hold s.mu.
 func (s *nodeSet) mayFindNodes(waited time.Duration) bool {
 	outdated := time.Since(s.lastDiscovery) >= maxDiscoveryAge

@@ -5,9 +5,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
-
-	"github.com/sequitur-kv/sequitur/client/internal/policy"
 )
 
 // session is a set of causal tokens that together record everything a caller has read and written. The token in a
@@ -18,12 +15,9 @@ type session struct {
 
 	mu     sync.Mutex
 	tokens []string
-	calls  int      // in flight or queued
-	store  *Store   // the Store of the latest call; nil before the first
-	scope  string   // the key or prefix of the latest call
-	leases []*Lease // acquired in this session; some may have ended
-
-	strandedUntil time.Time // until then, its reads do not look for a quorum
+	calls  int    // in flight or queued
+	store  *Store // the Store of the latest call; nil before the first
+	scope  string // the key or prefix of the latest call
 }
 
 // sessionContextKey is the context key under which WithSession stores a session.
@@ -70,37 +64,6 @@ func (s *session) replaceTokens(superseded []string, tokens ...string) {
 	if len(tokens) != 1 || !slices.Contains(s.tokens, tokens[0]) { // concurrent reads often return the same token
 		s.tokens = pruneRedundantTokens(append(s.tokens, tokens...))
 	}
-}
-
-// addLease records that the session has acquired l.
-func (s *session) addLease(l *Lease) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.leases = append(slices.DeleteFunc(s.leases, (*Lease).hasEnded), l)
-}
-
-// holdsLease reports whether a lease that the session has acquired is still held.
-func (s *session) holdsLease() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for len(s.leases) > 0 && s.leases[len(s.leases)-1].hasEnded() {
-		s.leases = slices.Delete(s.leases, len(s.leases)-1, len(s.leases))
-	}
-	return len(s.leases) > 0
-}
-
-// markStranded records that only a node without a quorum has served a read in time. The session probably depends on a
-// write that only this node has, and each further search for a quorum would only delay a read.
-func (s *session) markStranded() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.strandedUntil = time.Now().Add(policy.NoQuorumPenalty)
-}
-
-func (s *session) isStranded() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return time.Now().Before(s.strandedUntil)
 }
 
 // beginCall records that a call of the session has started, and returns the causal tokens to send with it.

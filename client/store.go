@@ -30,12 +30,8 @@ type Config struct {
 	// the nodes in its region, among those the replicas of a key, and among those the ones in its zone.
 	Zone, Region string
 
-	// Consistency is the setting of calls whose context has none from [WithConsistency]. If it is empty, it is [Default].
+	// Consistency is the setting of calls whose context has none from [WithConsistency]. If it is empty, it is [Strong].
 	Consistency Consistency
-
-	// OnFallback, if set, is called when a write with the setting [Default] found no quorum, and was or may have been
-	// applied as a plain write. It receives the write's first key, and runs before the write returns.
-	OnFallback func(key string)
 }
 
 // Store is a client for one cluster. It is safe for concurrent use. It runs up to 256 calls at a time, and queues the
@@ -46,7 +42,6 @@ type Store struct {
 	header         http.Header           // sent with every request
 	timeout        time.Duration
 	consistency    Consistency
-	onFallback     func(key string)
 	streams        streamPool
 	clock          clusterClock
 	defaultSession *session // used by calls whose context has no session
@@ -71,8 +66,7 @@ func New(config Config) (*Store, error) {
 		timeout:        cmp.Or(config.Patience, 30*time.Second),
 		defaultSession: new(session),
 		inFlight:       make(chan struct{}, maxConcurrentCalls),
-		consistency:    cmp.Or(config.Consistency, Default),
-		onFallback:     config.OnFallback,
+		consistency:    config.Consistency,
 		transport:      config.Transport,
 		identity:       newClusterIdentity(),
 	}

@@ -14,15 +14,15 @@ import (
 // It reads the keys from one snapshot and passes those that exist to decide. It then writes the parts that decide
 // returns, provided that none of the keys has changed since. Otherwise it reads the keys and calls decide again, so
 // decide must be safe to call repeatedly. If decide returns an error, Transact returns that error and writes nothing.
-// With the setting [Default], it first confirms with a linearizable read that decide has seen the current values. The
-// limit of [Store.Write] applies: at most 128 keys.
+// With the setting [Available], that error may be based on stale values. The limit of [Store.Write] applies: at most
+// 128 keys.
 //
 // The parts may also change other keys and place conditions on them. If such a condition or a bound fails, Transact
 // fails with [NotMet].
 func (s *Store) Transact(
 	ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error),
 ) (map[string]Result, error) {
-	read, current, err := s.read(ctx, keys, false)
+	read, err := s.read(ctx, request{needsQuorum: true}, keys)
 	for pause := time.Millisecond; err == nil; pause = min(2*pause, policy.MinBackoff) {
 		unchanged := make(map[string]keyChange, len(keys)) // built first, because decide may modify read
 		for _, key := range keys {
@@ -30,15 +30,7 @@ func (s *Store) Transact(
 		}
 		parts, refusal := decide(read)
 		if refusal != nil {
-			if current || !s.verifiesRefusals(ctx) {
-				return nil, refusal
-			}
-			read, current, err = s.read(ctx, keys, true)
-			hasChanged := func(key string) bool { return checkIfUnchanged(key, read).condition != unchanged[key].condition }
-			if err == nil && !slices.ContainsFunc(keys, hasChanged) {
-				return nil, refusal
-			}
-			continue
+			return nil, refusal
 		}
 		w := newWrite(parts)
 		for _, key := range keys {
@@ -57,15 +49,9 @@ func (s *Store) Transact(
 			break
 		}
 		sleepContext(ctx, rand.N(pause)) // jitter keeps two callers from conflicting forever
-		read, current, err = s.read(ctx, keys, false)
+		read, err = s.read(ctx, request{needsQuorum: true}, keys)
 	}
 	return nil, err
-}
-
-// verifiesRefusals reports whether Update and Transact must confirm the values on which their callback has based an
-// error. Only a write would otherwise reveal that the values were stale.
-func (s *Store) verifiesRefusals(ctx context.Context) bool {
-	return s.consistencyOf(ctx) == Default && ctx.Err() == nil
 }
 
 // checkIfUnchanged returns a change that only requires key to be as it is in read.

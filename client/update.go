@@ -14,17 +14,14 @@ import (
 //
 // change receives the current value, or nil if the key does not exist. It returns the new value, or nil to delete the
 // key. If another client writes the key first, change is called again with that client's value. If change returns an
-// error, Update returns that error and writes nothing. With the setting [Default], it first confirms with a
-// linearizable read that change has seen the current value.
+// error, Update returns that error and writes nothing. With the setting [Available], that error may be based on a
+// stale value.
 //
 // When clients keep conflicting on a key, the cluster queues them and reserves the key for each in turn for 50 ms, so
 // change should be fast.
 //
 // The options apply to the new value. Without [TTL] or [KeepTTL] the new value does not expire, except that an
 // unchanged value keeps its expiry time.
-//
-// After an [Unknown] error, Get may return the old value even though the write was committed. To learn the committed
-// value, read with the setting [Strong].
 func (s *Store) Update(ctx context.Context, key string, change func(old json.RawMessage) (any, error), options ...Option) error {
 	template := newSingleKeyWrite(newPutChange(key, nil), options)
 	template.rejectCallerIdempotencyKey("Update")
@@ -38,19 +35,13 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 		return template.err
 	}
 	options = slices.Clip(options)
-	a, err := s.get(ctx, key, false)
-	for rejected := false; err == nil; { // a rejected write returns the committed value
+	a, err := s.get(ctx, key, true)
+	for err == nil { // a rejected write returns the committed value
 		old := a.Value
 		when := conditionIfUnchanged(a.Value, a.Exists)
 		value, changeErr := change(bytes.Clone(old))
 		if changeErr != nil {
-			if rejected || a.Committed || !s.verifiesRefusals(ctx) {
-				return changeErr
-			}
-			if a, err = s.get(ctx, key, true); err == nil && bytes.Equal(a.Value, old) {
-				return changeErr
-			}
-			continue
+			return changeErr
 		}
 		next := newPutChange(key, value)
 		readOnly := false
@@ -70,7 +61,6 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 			return err
 		}
 		err = nil
-		rejected = true
 		if readOnly && bytes.Equal(a.Value, old) {
 			break
 		}

@@ -75,7 +75,7 @@ func (w *watchIteration) run(ctx context.Context) {
 }
 
 func (w *watchIteration) prefersQuorum(ctx context.Context) bool {
-	return w.store.consistencyOf(ctx) != Available && !w.store.nodes.isMultiRegion(-1)
+	return w.store.consistencyOf(ctx) != Available && !w.store.nodes.isMultiRegion()
 }
 
 // watchNode streams watch events from the node n, or from a better one, and handles the error that ends the stream. It

@@ -23,7 +23,7 @@ type Result struct {
 	Expires time.Time // zero if the key does not expire
 
 	// Committed reports whether a quorum committed the transaction, and is the same for all of its keys. If it is
-	// false, the transaction is atomic but only as durable as a plain write.
+	// false, the transaction is atomic but only as durable as a causal write.
 	Committed bool
 
 	// Removed is the number of distinct elements that Remove found in the set.
@@ -34,8 +34,8 @@ type Result struct {
 // atomic: either all changes are applied or none, and readers see either all of them or none.
 //
 // If a condition or a bound fails, Write fails with [NotMet], and the error's Key identifies the change. A
-// transaction with a condition, a counter or a set needs a quorum in the shard of every key. Other transactions
-// proceed without a quorum if there is none, unless they have the option [RequireQuorum] or the setting [Strong].
+// transaction needs a quorum in the shard of every key. With the setting [Available], one that has only unconditional
+// puts and deletions is causal instead.
 func (s *Store) Write(ctx context.Context, parts ...Part) (map[string]Result, error) {
 	w := newWrite(parts)
 	w.asTransaction = true
@@ -75,7 +75,6 @@ type writeBuilder struct {
 	replicas      string // the query parameter w; "" if unset
 	requireQuorum bool
 	repeatable    bool
-	bulk          bool   // it is part of PutAll
 	committed     *bool  // set by the option Committed
 	unresolvedID  string // set by sendWrite; see request
 	idSource      idempotencyKeySource
@@ -205,17 +204,11 @@ func (w *writeBuilder) buildRequest() (r *request, err error) {
 	r.repeatable = w.repeatable
 	r.idSource = w.idSource
 	r.id = w.id
-	r.requireQuorum = w.requireQuorum
-	r.bulk = w.bulk
 	r.committed = w.committed
-	r.severalKeys = len(w.changes) > 1
 	r.acquires = w.changes[0].Holder != nil
 	r.recordSlot = shard.SlotOf(slices.MinFunc(w.changes, func(a, b keyChange) int { return strings.Compare(a.key, b.key) }).key)
 	r.homeSlot = shard.SlotOf(slices.MinFunc(w.changes, compareCountersFirst).key)
-	r.plainByOption = w.replicas == localReplicas || w.idSource == noIdempotencyKey && first.isUpdate()
-	r.needsQuorum = w.requireQuorum || slices.ContainsFunc(w.changes, func(c keyChange) bool {
-		return c.isConditional() || c.dependsOnExpiry() || c.previousInto != nil || len(w.changes) > 1 && !c.isPutOrDelete()
-	})
+	r.needsQuorum = w.needsQuorum()
 	if w.asTransaction || len(w.changes) > 1 || first.needsTransaction() {
 		changes := make([]transactionChange, len(w.changes))
 		for i := range changes {
@@ -240,6 +233,13 @@ func (w *writeBuilder) buildRequest() (r *request, err error) {
 		r.body, err = marshalUnescaped(first)
 	}
 	return r, err
+}
+
+// needsQuorum reports whether the write is a command with every setting.
+func (w *writeBuilder) needsQuorum() bool {
+	return w.requireQuorum || w.idSource == callerIdempotencyKey || slices.ContainsFunc(w.changes, func(c keyChange) bool {
+		return c.isConditional() || c.dependsOnExpiry() || c.previousInto != nil || len(w.changes) > 1 && !c.isPutOrDelete()
+	})
 }
 
 // newSingleKeyRequest returns an HTTP request with the given method for a single key.

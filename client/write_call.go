@@ -13,23 +13,15 @@ import (
 type writeCall struct {
 	*callState
 	retryState
-	resendTo   *node // if set, the next attempt goes there
-	fellBack   bool  // no reachable node had a quorum, so the attempts of this round are plain
-	maybePlain bool  // a plain attempt was or may have been applied
-	degraded   bool  // that attempt would have been a command if there had been a quorum
-	leftSlow   bool  // an attempt was abandoned for being slow; see mayLeaveSlowNode
-
-	// A command without an idempotency key cannot be retried after an unknown outcome. If the cause is that the quorum is
-	// gone, however, the write must still fall back. To find that out, the next attempts are probes: they have a
-	// condition that is always false.
-	probing bool
+	resendTo *node // if set, the next attempt goes there
+	leftSlow bool  // an attempt was abandoned for being slow; see mayLeaveSlowNode
 }
 
-// run sends the write, and reports the outcome to the pool of idempotency keys and to the caller's callbacks.
+// run sends the write, and reports the outcome to the pool of idempotency keys and to the caller's options.
 func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 	r := c.request
 	c.id = r.id
-	c.needsStream = c.generatesKey()
+	c.needsStream = r.idSource == randomIdempotencyKey && c.isCommand()
 	resp, err := c.tryNodes(ctx)
 	mayReuseStream := err == nil || ctx.Err() == nil && !errors.Is(err, Invalid) // Invalid may be a rejection of the key
 	if errors.Is(err, Unknown) {
@@ -38,20 +30,16 @@ func (c *writeCall) run(ctx context.Context) (*nodeResponse, error) {
 		c.store.streams.put(c.stream)
 	}
 	if r.committed != nil {
-		*r.committed = (err == nil || errors.Is(err, TookEffect)) && !c.maybePlain
-	}
-	if c.degraded && c.store.onFallback != nil {
-		c.endTurn() // the callback may call the Store
-		c.store.onFallback(r.scope)
+		applied := err == nil || errors.Is(err, TookEffect)
+		*r.committed = applied && (c.isCommand() || resp.Committed && !c.maybeApplied) // its key may be guarded
 	}
 	return resp, err
 }
 
 func (c *writeCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
 	c.startRound()
-	c.takeDetour(ctx, nil)
 	for {
-		if reason := c.giveUpReason(ctx); reason != "" {
+		if reason := c.giveUpReason(); reason != "" {
 			return nil, c.unknownOutcomeError(ctx, reason)
 		}
 		n := c.nextNode()
@@ -61,7 +49,6 @@ func (c *writeCall) tryNodes(ctx context.Context) (*nodeResponse, error) {
 				return nil, c.timeoutError(ctx)
 			}
 			if c.mayRetry() {
-				c.fellBack = false // a quorum may have returned
 				c.startRound()
 			}
 			continue
@@ -81,22 +68,16 @@ func (c *writeCall) nextNode() *node {
 		c.resendTo = nil
 		return n
 	}
-	c.route.MayFallBack = c.mayFallBack()
 	return c.route.next()
 }
 
 func (c *writeCall) startRound() {
 	c.resetNoQuorumTimer()
-	if c.quorum == quorumRequired || c.prefersCommand() {
+	if c.isCommand() {
 		c.callState.startRound(policy.Leader)
 	} else {
 		c.callState.startRound(policy.AnyNode)
 	}
-}
-
-// prefersCommand reports whether the write needs no quorum, but is currently sent as a command.
-func (c *writeCall) prefersCommand() bool {
-	return c.quorum == quorumPreferred && !c.fellBack && !c.staysInRegion()
 }
 
 // attemptAtNode sends the write to the node n once, and returns the outcome. Only the outcome shows whether the write
@@ -138,13 +119,12 @@ func (c *writeCall) attemptAtNode(ctx context.Context, n *node) attemptOutcome {
 	begin := time.Now()
 	wait := policy.Wait{At: &n.Endpoint, Since: begin.Add(attempt.upload)} // an earlier probe would queue behind the body
 	wait.Keyed = attempt.id != ""
-	wait.Plain = attempt.singleReplica
 	wait.Urgent = c.session.skipsQueue
 	if c.mayLeaveSlowNode(&attempt) {
 		wait.Patience = s.nodes.commandPatience()
 	}
 	defer s.supervise(ctx, wait, abort).Stop()
-	o := s.roundTrip(ctx, n, r, attempt.pathWithQuery(r.path, s.nodes.writeDeadline(n, attempt.upload)), tokens, headers...)
+	o := s.roundTrip(ctx, n, r, c.pathWithQuery(s.nodes.writeDeadline(n, attempt.upload)), tokens, headers...)
 	s.uploads.record(len(r.body), time.Since(begin), o.err == nil)
 	o.writeAttempt = attempt
 	c.leftSlow = c.leftSlow || errors.Is(context.Cause(ctx), errSlowNode)
@@ -156,9 +136,7 @@ func (c *writeCall) appendHeaders(headers [][2]string, r *request, attempt *writ
 	if c.cluster != "" {
 		headers = append(headers, [2]string{clusterHeader, c.cluster})
 	}
-	if attempt.probe {
-		headers = append(headers, [2]string{"If-Match", etagOf(nil)})
-	} else if r.condition[0] != "" {
+	if r.condition[0] != "" {
 		headers = append(headers, r.condition)
 	}
 	if attempt.id != "" {
@@ -182,16 +160,12 @@ func (s *Store) awaitStatus(ctx context.Context, n *node, abort context.CancelCa
 // packets passes its probes, and may believe that it has a quorum. A call does this only once, since its write may be
 // slow at any node, and never if the write waits for further replicas.
 func (c *writeCall) mayLeaveSlowNode(a *writeAttempt) bool {
-	return a.id != "" && a.command && c.request.replicas == "" && !c.leftSlow
+	return a.id != "" && c.request.replicas == "" && !c.leftSlow
 }
 
 // handleOutcome processes the result of sending the write to one node, and reports whether the call is done.
 func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp *nodeResponse, done bool, err error) {
 	c.acceptToken(o)
-	if o.probe && (o.err == nil || o.err.Code == NotMet) { // there is a quorum
-		return nil, true, c.unknownOutcomeError(ctx, "")
-	}
-	c.recordPlainAttempt(o)
 	if o.err == nil {
 		return o.response, true, nil
 	}
@@ -200,8 +174,9 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 	}
 	if o.isTransient() {
 		c.recordFailure(ctx, o)
+		c.recordMissingQuorum(o)
 	}
-	if c.leaveSharedStream(o) || c.prepareResend(ctx, o) {
+	if c.leaveSharedStream(o) {
 		c.resendTo = o.node
 		return nil, false, nil
 	}
@@ -212,35 +187,14 @@ func (c *writeCall) handleOutcome(ctx context.Context, o *attemptOutcome) (resp 
 		return nil, false, nil
 	case !o.isTransient():
 		return c.finishWithError(ctx, o)
-	case o.err.Code == Unknown && !o.probe && !c.recordUnknownOutcome(ctx, o):
+	case o.err.Code == Unknown && !c.recordUnknownOutcome(ctx, o):
 		return nil, true, c.unknownOutcomeError(ctx, "")
 	case isUntrusted(o.err.Cause) && c.route.peek() == nil: // the last node is untrusted too, so retrying cannot help
 		return c.finishWithError(ctx, o)
 	case ctx.Err() != nil:
 		return nil, true, c.timeoutError(ctx)
-	case c.mayFallBack() && c.route.noQuorumReachable(ctx):
-		c.waitForEarlierAttempts(ctx)
-		c.fellBack = true
-		c.route.FallBack()
-		c.startRound()
 	}
 	return nil, false, nil
-}
-
-// mayFallBack reports whether the write may continue as a plain write if it finds no quorum. After an unknown outcome
-// that could apply it twice, which is acceptable only if it is repeatable, or is an unconditional Put or Delete.
-func (c *writeCall) mayFallBack() bool {
-	return c.quorum == quorumPreferred && !c.fellBack &&
-		(!c.maybeApplied || c.probing || c.request.repeatable || c.request.allowsSingleReplica() && !c.staysInRegion())
-}
-
-// recordPlainAttempt notes whether the attempt o may have been applied as a plain write.
-func (c *writeCall) recordPlainAttempt(o *attemptOutcome) {
-	applied := o.err == nil || o.err.Code == TookEffect || o.err.Code == Unknown
-	if applied && !o.command && (o.response == nil || !o.response.Committed) {
-		c.maybePlain = true
-		c.degraded = c.degraded || c.quorum == quorumPreferred && (c.fellBack || !c.staysInRegion())
-	}
 }
 
 // finishWithError ends the call with the error of the failed attempt o. If a condition failed, the returned response

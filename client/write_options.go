@@ -83,11 +83,9 @@ func conditionOption(header, value string) Option {
 func WaitForMajority() Option { return writeConcernOption("majority") }
 
 // WaitForLocalMajority makes a write wait until a majority of the replicas in one region have stored it. That is the
-// region of the node that receives the write, so set [Config].Region. An unconditional Put or Delete does not wait for
-// other regions, unless it is retried or has the option [IdempotencyKey].
-func WaitForLocalMajority() Option { return writeConcernOption(localReplicas) }
-
-const localReplicas = "local"
+// region of the node that receives the write, so set [Config].Region. Only a causal write avoids the wait for other
+// regions, so use it with the setting [Available].
+func WaitForLocalMajority() Option { return writeConcernOption("local") }
 
 // WaitForAllReplicas makes a write wait until all replicas have stored it, including replicas that are currently down.
 func WaitForAllReplicas() Option { return writeConcernOption("all") }
@@ -97,15 +95,15 @@ func writeConcernOption(replicas string) Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.replicas = replicas }}
 }
 
-// RequireQuorum makes a write wait for a quorum to commit it, even if it could otherwise proceed without one. If there
-// is no quorum within [Config].Patience, the write fails with [Unavailable], and nothing is written. In contrast,
-// [WaitForMajority] may apply the write first and then fail with [TookEffect].
+// RequireQuorum makes a write a command, even with the setting [Available]. If there is no quorum within
+// [Config].Patience, the write fails with [Unavailable], and nothing is written. In contrast, a causal write with
+// [WaitForMajority] may be applied first and then fail with [TookEffect].
 func RequireQuorum() Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.requireQuorum = true }}
 }
 
 // Committed stores in the variable that the argument points to whether a quorum has committed the write. That is false
-// after a plain write, and after every error except [TookEffect]. See [Consistency].
+// after a causal write, and after every error except [TookEffect]. See [Consistency].
 func Committed(result *bool) Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.committed = result }}
 }
@@ -128,9 +126,8 @@ func IdempotencyKey(id string) Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.id, w.idSource = id, callerIdempotencyKey }}
 }
 
-// WithoutIdempotencyKey sends a write without an idempotency key, so the client does not retry it if its outcome is
-// [Unknown]. In return, the nodes keep no idempotency record in memory, and an addition without bounds does not wait
-// for a quorum. With the setting [Default], a Put or Delete still falls back to a plain write if the quorum is lost.
+// WithoutIdempotencyKey sends a command without an idempotency key, so the client does not retry it if its outcome is
+// [Unknown]. In return, the nodes keep no idempotency record in memory.
 func WithoutIdempotencyKey() Option {
 	return Option{applyWrite: func(w *writeBuilder) { w.id, w.idSource = "", noIdempotencyKey }}
 }

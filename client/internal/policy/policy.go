@@ -7,7 +7,7 @@
 // # Reading order
 //
 //	policy.go  what a client knows about each address; the retry budget
-//	route.go   the attempts of one call, and its search for a quorum
+//	route.go   the attempts of one call
 //	probe.go   probes, and when a request is abandoned
 package policy
 
@@ -17,10 +17,8 @@ import (
 )
 
 const (
-	failurePenalty = 2 * time.Second // how long other endpoints are preferred after a failure
-
-	// NoQuorumPenalty is how long a report of a missing quorum holds.
-	NoQuorumPenalty = 5 * time.Second
+	failurePenalty  = 2 * time.Second // how long other endpoints are preferred after a failure
+	noQuorumPenalty = 5 * time.Second // how long a report of a missing quorum holds
 
 	retryBurst    = 256                   // the size of the retry budget
 	retryInterval = 20 * time.Millisecond // the time in which the budget regains one retry
@@ -49,9 +47,7 @@ type Endpoint struct {
 	lagging  bool
 	failedAt time.Time
 
-	noQuorumAt    map[string]time.Time // its last report, by shard, or "" for an unknown one
-	noQuorumSince time.Time            // the first of its current reports
-	searchedAt    time.Time            // when it last refused one call maxRefusals times
+	noQuorumAt map[string]time.Time // its last report, by shard, or "" for an unknown one
 
 	probing    bool
 	probeBegan time.Time
@@ -73,7 +69,7 @@ func (e *Endpoint) hasFailed(now time.Time) bool { return within(now, e.failedAt
 // lacksQuorum reports whether e is assumed to have no quorum of the given shard, or of some shard if that is "".
 func (e *Endpoint) lacksQuorum(now time.Time, shard string) bool {
 	for id, at := range e.noQuorumAt {
-		if (shard == "" || shard == id) && within(now, at, NoQuorumPenalty) {
+		if (shard == "" || shard == id) && within(now, at, noQuorumPenalty) {
 			return true
 		}
 	}

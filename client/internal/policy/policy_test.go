@@ -17,7 +17,6 @@ var (
 	goals    = []string{"any", "quorum", "leader", "fresher"}
 	failures = []string{"", "no-quorum", "rejected", "unanswered", "unreachable"}
 	results  = []string{"", "missed", "foreign", "unready", "isolated", "ready"}
-	verdicts = []string{"possible", "pending", "exhausted"}
 )
 
 func TestScenarios(t *testing.T) {
@@ -64,14 +63,7 @@ func (s *scenario) run(command string, args []string) string {
 	case "served":
 		s.Served(duration(arg[0]))
 	case "call":
-		s.route = Route{
-			Goal:        Goal(slices.Index(goals, arg[0])),
-			Shard:       strings.Trim(arg[1], "?"),
-			MayFallBack: slices.Contains(args, "fallback"),
-			SeveralKeys: slices.Contains(args, "several"),
-		}
-	case "first":
-		s.route.First = e
+		s.route = Route{Goal: Goal(slices.Index(goals, arg[0])), Shard: strings.Trim(arg[1], "?")}
 	case "fail":
 		s.Failed(s.now, &s.route, e, Failure(slices.Index(failures, arg[1])), duration(arg[2]))
 	case "probed":
@@ -79,18 +71,17 @@ func (s *scenario) run(command string, args []string) string {
 	case "send":
 		s.wait = Wait{At: e, Since: s.now, Patience: duration(arg[1])}
 		s.wait.Keyed = slices.Contains(args, "keyed")
-		s.wait.Plain = slices.Contains(args, "plain")
 		s.wait.Urgent = slices.Contains(args, "urgent")
 		if arg[1] == "command" {
 			s.wait.Patience = s.CommandPatience()
 		}
 	default:
-		return s.query(command, e)
+		return s.query(command)
 	}
 	return ""
 }
 
-func (s *scenario) query(command string, e *Endpoint) string {
+func (s *scenario) query(command string) string {
 	switch command {
 	case "next":
 		return names(s.next())
@@ -106,16 +97,8 @@ func (s *scenario) query(command string, e *Endpoint) string {
 		}
 		return strconv.Itoa(len(s.route.tried))
 	case "pause":
-		s.route.NewRound(s.now)
+		s.route.NewRound()
 		return strconv.FormatInt(s.route.Backoff().Milliseconds(), 10)
-	case "search":
-		return verdicts[s.Search(s.now, &s.route)]
-	case "detour":
-		to, pending := s.Detour(s.now, &s.route, e)
-		if pending {
-			return "pending"
-		}
-		return names(to)
 	case "probes":
 		return names(s.DueProbes(s.now)...)
 	case "review":

@@ -10,9 +10,8 @@ const (
 	// waits before it causes any.
 	ProbeTime = time.Second
 
-	maxSilence   = 30 * time.Second       // after this time a request leaves a hung node, even if no other responds
-	probedOthers = 2                      // how many alternatives a waiting request probes
-	detourWait   = 500 * time.Millisecond // how long after a first refusal calls wait for the probes of other replicas
+	maxSilence   = 30 * time.Second // after this time a request leaves a hung node, even if no other responds
+	probedOthers = 2                // how many alternatives a waiting request probes
 )
 
 // ProbeResult is the result of a request for /readyz. The zero value stands for none.
@@ -29,9 +28,6 @@ const (
 
 // Probed records the result of a probe.
 func (e *Endpoint) Probed(now time.Time, result ProbeResult) {
-	if result == Isolated && !e.lacksQuorum(now, "") {
-		e.noQuorumSince = now
-	}
 	e.probing = false
 	e.probeEnded = now
 	e.probe = result
@@ -59,11 +55,7 @@ func beginProbes(now time.Time, endpoints []*Endpoint) (begun []*Endpoint) {
 func (p *Policy) DueProbes(now time.Time) []*Endpoint {
 	var suspects []*Endpoint
 	for _, e := range p.Endpoints {
-		switch {
-		case e.health == down:
-		case e.lacksQuorum(now, ""):
-			suspects = append(append(suspects, e), p.siblings(e)...)
-		case e.health == silent, e.hasFailed(now):
+		if e.health != down && (e.health == silent || e.hasFailed(now) || e.lacksQuorum(now, "")) {
 			suspects = append(suspects, e)
 		}
 	}
@@ -77,27 +69,12 @@ func (p *Policy) siblings(e *Endpoint) []*Endpoint {
 	})
 }
 
-// Detour returns a replica that has shown a quorum, if from has none. Otherwise it returns nil, and reports whether a
-// probe in flight is worth waiting for.
-func (p *Policy) Detour(now time.Time, r *Route, from *Endpoint) (to *Endpoint, pending bool) {
-	if !from.lacksQuorum(now, r.Shard) {
-		return nil, false
-	}
-	siblings := p.siblings(from)
-	to = p.best(now, r, siblings, func(e *Endpoint) bool {
-		return e.probe == Ready && within(from.noQuorumSince, e.probeEnded, ProbeTime)
-	})
-	probing := slices.ContainsFunc(siblings, func(e *Endpoint) bool { return e.probing })
-	return to, to == nil && probing && within(now, from.noQuorumSince, detourWait)
-}
-
 // Wait is a request in flight.
 type Wait struct {
 	At       *Endpoint
 	Since    time.Time     // when it should have arrived
 	Patience time.Duration // after this time it may leave even a node that passes its probes; 0 for never
-	Keyed    bool          // it is a write with an idempotency key
-	Plain    bool          // that write needs no quorum, so other nodes may not recognize its retry
+	Keyed    bool          // it is a command with an idempotency key
 	Urgent   bool          // it renews a lease, so it needs no retry from the budget, and suspects its connection sooner
 
 	missedAt time.Time // when At was last seen to miss a probe
@@ -134,7 +111,7 @@ func (p *Policy) Review(now time.Time, w *Wait) (Failure, []*Endpoint) {
 	repeatable := w.Keyed || w.Patience > 0
 	returned := repeatable && own >= Unready && !w.missedAt.IsZero() && !within(now, w.missedAt, ProbeTime)
 	siblingReady := slices.ContainsFunc(p.siblings(w.At), func(e *Endpoint) bool { return resultOf(e) == Ready })
-	isolated := w.Keyed && !w.Plain && (own == Isolated || own == Unready) && siblingReady
+	isolated := w.Keyed && (own == Isolated || own == Unready) && siblingReady
 	stuck := own >= Unready && p.suspectsConnection(w, waited, overdue)
 	slow := overdue && otherResponds
 	if (returned || isolated || stuck || slow) && (w.Urgent || p.TakeRetry(now)) {

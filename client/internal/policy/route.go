@@ -1,9 +1,6 @@
 package policy
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // The pause between two rounds starts at MinBackoff, and doubles up to MaxBackoff.
 const (
@@ -12,12 +9,8 @@ const (
 )
 
 const (
-	// An indirect endpoint must refuse a call maxRefusals times before it counts as having no quorum. For NoQuorumPenalty
-	// after that, minRefusals suffice.
-	maxRefusals = 12
-	minRefusals = 3
-
-	refusalAge = time.Second // an older refusal does not count in a new round
+	// maxFresherAttempts is how often a watch tries an indirect endpoint, where each connection may reach another node.
+	maxFresherAttempts = 12
 
 	// An endpoint is near if its latency is at most twice the lowest, plus a margin for the noise of one measurement.
 	nearMargin   = time.Millisecond
@@ -32,7 +25,7 @@ const (
 	AnyNode    Goal = iota
 	WithQuorum      // endpoints without a quorum come late
 	Leader          // likewise, and the leader comes first among the replicas of a zone
-	Fresher         // a read has a result from a node without a quorum, and tries only endpoints that may have one
+	Fresher         // a watch is at a node without a quorum, and tries only endpoints that may have one
 )
 
 // Failure is the reason why an attempt did not end its call.
@@ -40,7 +33,7 @@ type Failure uint8
 
 // Failures.
 const (
-	NoQuorum    Failure = iota + 1 // the node refused the request, or served a read, without a quorum
+	NoQuorum    Failure = iota + 1 // the node has no quorum
 	Rejected                       // the node responded with another transient error
 	Unanswered                     // the client stopped waiting, or the call was canceled
 	Unreachable                    // the connection failed, or the node hangs
@@ -49,31 +42,11 @@ const (
 // Route is the state of one call, which tries each endpoint once in a round. The caller keeps the exported fields
 // current.
 type Route struct {
-	Shard       string // of the first key; "" if unknown
-	SeveralKeys bool   // other shards may be involved too
-	Goal        Goal
-	MayFallBack bool      // the call can do without a quorum if it finds none
-	First       *Endpoint // if set, it comes first while it is responsive
+	Shard string // of the first key; "" if unknown
+	Goal  Goal
 
-	tried    []*Endpoint // in this round
-	rejected []*Endpoint // likewise
-	refusals []refusal
-	backoff  time.Duration
-}
-
-type refusal struct {
-	by *Endpoint
-	at time.Time
-}
-
-// Refusals returns how often e has told the call that it has no quorum.
-func (r *Route) Refusals(e *Endpoint) (count int) {
-	for _, refusal := range r.refusals {
-		if refusal.by == e {
-			count++
-		}
-	}
-	return count
+	tried   []*Endpoint // in this round
+	backoff time.Duration
 }
 
 // Try records that the call sends its request to e.
@@ -86,34 +59,17 @@ func (r *Route) Backoff() time.Duration {
 }
 
 // NewRound lets the call try every endpoint again.
-func (r *Route) NewRound(now time.Time) {
-	r.tried = nil
-	r.rejected = nil
-	var kept []refusal
-	for _, f := range r.refusals {
-		// The refusals of an indirect endpoint add up while they continue, because other failures may interrupt them.
-		continues := func(later refusal) bool { return later.by == f.by && within(now, later.at, NoQuorumPenalty) }
-		if within(now, f.at, refusalAge) || f.by.Indirect && slices.ContainsFunc(r.refusals, continues) {
-			kept = append(kept, f)
-		}
-	}
-	r.refusals = kept
-}
-
-// FallBack starts a round that needs no quorum. A later search for one starts from the beginning.
-func (r *Route) FallBack() {
-	r.tried = nil
-	r.rejected = nil
-	r.refusals = nil
-}
+func (r *Route) NewRound() { r.tried = nil }
 
 // Failed records that an attempt at e has failed after the given time.
 func (p *Policy) Failed(now time.Time, r *Route, e *Endpoint, failure Failure, took time.Duration) {
 	switch failure {
 	case NoQuorum:
-		e.recordNoQuorum(now, r)
+		if !e.lacksQuorum(now, "") || e.noQuorumAt == nil {
+			e.noQuorumAt = map[string]time.Time{}
+		}
+		e.noQuorumAt[r.Shard] = now
 	case Rejected:
-		r.rejected = append(r.rejected, e)
 		e.failedAt = now
 	case Unanswered:
 		e.health = max(e.health, silent)
@@ -128,69 +84,33 @@ func (p *Policy) Failed(now time.Time, r *Route, e *Endpoint, failure Failure, t
 	p.lastFailure = now
 }
 
-func (e *Endpoint) recordNoQuorum(now time.Time, r *Route) {
-	if !e.lacksQuorum(now, "") {
-		e.noQuorumSince = now
-		e.noQuorumAt = nil
-	}
-	if e.noQuorumAt == nil {
-		e.noQuorumAt = map[string]time.Time{}
-	}
-	e.noQuorumAt[r.Shard] = now
-	r.refusals = append(r.refusals, refusal{e, now})
-	if r.Refusals(e) == maxRefusals {
-		e.searchedAt = now
-	}
-}
-
 // Next returns the endpoint for the next attempt, or nil at the end of the round.
 func (p *Policy) Next(now time.Time, r *Route) *Endpoint {
-	untried := func(e *Endpoint) bool { return !slices.Contains(r.tried, e) }
-	searching := r.Goal == Fresher || r.MayFallBack && len(r.refusals) > 0
-	if !searching {
-		return p.best(now, r, p.Endpoints, untried)
+	untried := func(e *Endpoint) bool { return r.attempts(e) == 0 }
+	if r.Goal != Fresher {
+		return p.best(now, r, untried)
 	}
-	replicas := p.reachableReplicas(r)
-	promising := func(e *Endpoint) bool { return untried(e) && (r.Goal != Fresher || e.MayBeFresh(now, r)) }
-	if e := p.best(now, r, replicas, promising); e != nil {
+	promising := func(e *Endpoint) bool { return untried(e) && e.health == responsive && !e.lacksQuorum(now, r.Shard) }
+	if e := p.best(now, r, promising); e != nil {
 		return e
 	}
-	if e := p.best(now, r, replicas, func(e *Endpoint) bool { return r.shouldRepeat(now, e) }); e != nil || r.Goal == Fresher {
-		return e
-	}
-	return p.best(now, r, p.Endpoints, untried)
+	return p.best(now, r, func(e *Endpoint) bool {
+		return e.Indirect && e.health != down && !untried(e) && r.attempts(e) < maxFresherAttempts
+	})
 }
 
-// MayBeFresh reports whether a read that already has a result has reason to wait for e.
-func (e *Endpoint) MayBeFresh(now time.Time, r *Route) bool {
-	return e.health == responsive && !e.lacksQuorum(now, r.Shard)
-}
-
-// shouldRepeat reports whether e has refused each attempt, but a new connection to it may reach a node with a quorum.
-func (r *Route) shouldRepeat(now time.Time, e *Endpoint) bool {
-	attempts := 0
+// attempts returns how often the call has tried e in this round.
+func (r *Route) attempts(e *Endpoint) (count int) {
 	for _, tried := range r.tried {
 		if tried == e {
-			attempts++
+			count++
 		}
 	}
-	return attempts > 0 && r.Refusals(e) >= attempts && !r.IsRuledOut(now, e)
-}
-
-// IsRuledOut reports whether e has refused the call often enough to show that it leads to no quorum.
-func (r *Route) IsRuledOut(now time.Time, e *Endpoint) bool {
-	searched := within(now, e.searchedAt, NoQuorumPenalty)
-	switch {
-	case !e.Indirect, searched && r.Goal == Fresher:
-		return r.Refusals(e) > 0
-	case searched:
-		return r.Refusals(e) >= minRefusals
-	}
-	return r.Refusals(e) >= maxRefusals
+	return count
 }
 
 // best returns the preferred one of the eligible endpoints, or nil.
-func (p *Policy) best(now time.Time, r *Route, endpoints []*Endpoint, eligible func(*Endpoint) bool) (best *Endpoint) {
+func (p *Policy) best(now time.Time, r *Route, eligible func(*Endpoint) bool) (best *Endpoint) {
 	var leader string
 	if r.Goal == Leader {
 		leader = p.leaderOf(r.Shard)
@@ -202,7 +122,7 @@ func (p *Policy) best(now time.Time, r *Route, endpoints []*Endpoint, eligible f
 		}
 	}
 	var lowest uint64
-	for _, e := range endpoints {
+	for _, e := range p.Endpoints {
 		if !eligible(e) {
 			continue
 		}
@@ -210,7 +130,6 @@ func (p *Policy) best(now time.Time, r *Route, endpoints []*Endpoint, eligible f
 		cost := costOf(
 			e.health == down,
 			e.health == silent,
-			e != r.First,
 			r.Goal != AnyNode && e.lacksQuorum(now, r.Shard),
 			e.hasFailed(now),
 			e.lagging,
@@ -237,48 +156,4 @@ func costOf(drawbacks ...bool) (cost uint64) {
 		}
 	}
 	return cost
-}
-
-// reachableReplicas returns the endpoints that know whether the call's shard has a quorum. These are its reachable
-// replicas, or all reachable endpoints if it has none or is unknown.
-func (p *Policy) reachableReplicas(r *Route) []*Endpoint {
-	reachable := slices.DeleteFunc(slices.Clone(p.Endpoints), func(e *Endpoint) bool { return e.health == down })
-	isReplica := func(e *Endpoint) bool { return e.Shard == r.Shard }
-	if r.Shard == "" || r.SeveralKeys || !slices.ContainsFunc(reachable, isReplica) {
-		return reachable
-	}
-	// An isolated node does not list the others, so a node whose shard is unknown may be a replica too.
-	return slices.DeleteFunc(reachable, func(e *Endpoint) bool { return !isReplica(e) && e.Shard != "" })
-}
-
-// Verdict is the state of a call's search for a quorum.
-type Verdict uint8
-
-// Verdicts.
-const (
-	Possible  Verdict = iota // some endpoint may have a quorum
-	Pending                  // a probe in flight will decide
-	Exhausted                // no reachable node has a quorum, so the call may fall back
-)
-
-// Search returns the state of the call's search for a quorum.
-func (p *Policy) Search(now time.Time, r *Route) Verdict {
-	// Another failure at an indirect endpoint concerns only one of its nodes.
-	unfinished := func(f refusal) bool { return !r.IsRuledOut(now, f.by) }
-	if len(r.refusals) == 0 || slices.ContainsFunc(r.refusals, unfinished) {
-		return Possible
-	}
-	verdict := Exhausted
-	for _, e := range p.reachableReplicas(r) {
-		switch {
-		case r.IsRuledOut(now, e):
-		case !slices.Contains(r.rejected, e):
-			return Possible
-		case e.probing:
-			verdict = Pending
-		case e.probe == Ready: // it is only busy, unlike a node that is starting or was deleted
-			return Possible
-		}
-	}
-	return verdict
 }
