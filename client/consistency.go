@@ -36,7 +36,7 @@ func (c Consistency) validate() error {
 	case "", Strong, Default, Available:
 		return nil
 	}
-	return fmt.Errorf("the consistency must be %s, %s or %s, got %.100q", Strong, Default, Available, string(c))
+	return fmt.Errorf("the consistency must be %s or %s, got %.100q", Strong, Available, string(c))
 }
 
 // consistencyContextKey is the context key under which WithConsistency stores a setting.

@@ -1,8 +1,8 @@
 package client_test
 
 import (
-	"cmp"
-	"io"
+	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,142 +14,118 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// TestReportsPlainWrites checks the option Committed and the callback OnFallback.
-func TestReportsPlainWrites(t *testing.T) {
-	const committed = `200 {"committed":true}`
+func TestOptionCommitted(t *testing.T) {
 	for _, test := range []struct {
-		name              string
-		setting           client.Consistency
-		status            string
-		lines             []string
-		committed, called bool
+		name    string
+		setting client.Consistency
+		lines   []string
+		want    bool
 	}{
-		{"a command", "", keepsIDs, []string{noQuorum, committed}, true, false},
-		{"a fallback", "", keepsIDs, []string{noQuorum, noQuorum, done}, false, true},
-		{"a fallback with an unknown outcome", "", keepsIDs, []string{noQuorum, noQuorum, outcomeUnknown, invalid}, false, true},
-		{"a rejected fallback", "", keepsIDs, []string{noQuorum, noQuorum, invalid}, false, false},
-		{"plain by setting", client.Available, keepsIDs, []string{done}, false, false},
-		{"plain by region", "", twoRegions, []string{done}, false, false},
-		{"plain by region, in a new shard", "", twoRegions, []string{`200 {"shard-id":"2"}`}, false, false},
-		{"a node that requires a quorum", client.Available, keepsIDs, []string{committed}, true, false},
+		{"a command", "", []string{noQuorum, done}, true},
+		{"a rejected command", "", []string{invalid}, false},
+		{"a causal write", client.Available, []string{done}, false},
+		{"a guarded key", client.Available, []string{committed}, true},
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				var keys []string
-				store := open(t, client.Config{
-					Nodes: []string{"a", "b"}, Transport: &writeRecorder{statuses: []string{test.status}, lines: test.lines},
-					Consistency: test.setting, OnFallback: func(key string) { keys = append(keys, key) },
-				})
-				got := !test.committed
-				err := store.Put(t.Context(), "x", 1, client.Committed(&got))
-				if got != test.committed || slices.Equal(keys, []string{"x"}) != test.called {
-					t.Errorf("committed: %t, fallbacks: %q, error: %v; want %t, and a fallback: %t", got, keys, err, test.committed, test.called)
-				}
-			})
-		})
-	}
-}
-
-// isolatedTransport simulates a node a without a quorum. The field others determines the other nodes' behavior.
-type isolatedTransport struct {
-	others  string // "quorum", "isolated" or "waiting"
-	status  string // the body of responses to discovery, if it is not empty
-	hanging string // a node that does not respond to reads
-	reads   atomic.Int64
-}
-
-func (i *isolatedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	header, body := http.Header{}, `{"doesExist":true,"value":"current","causal-metadata":"store-one-xy-current"}`
-	if !strings.HasPrefix(r.URL.Path, "/key-value-store/") {
-		if r.URL.Host != "a" {
-			time.Sleep(10 * time.Millisecond) // so that the client prefers a
-		}
-		body = cmp.Or(i.status, "{}")
-	} else if i.reads.Add(1); r.URL.Host == i.hanging || r.URL.Host != "a" && i.others == "waiting" {
-		<-r.Context().Done()
-		return nil, r.Context().Err()
-	} else if r.URL.Host == "a" || i.others == "isolated" {
-		header.Set("Sequitur-Quorum", "none")
-		body = strings.ReplaceAll(body, "current", "stale")
-	}
-	return &http.Response{StatusCode: http.StatusOK, Header: header, Body: io.NopCloser(strings.NewReader(body))}, nil
-}
-
-// TestReadAtIsolatedNode checks the result of a first read, and the cost of later reads.
-func TestReadAtIsolatedNode(t *testing.T) {
-	for _, test := range []struct {
-		setting       client.Consistency
-		others, value string
-		took          time.Duration
-		requests      int64
-	}{
-		{client.Default, "quorum", "current", 0, 2},
-		{client.Default, "isolated", "stale", 0, 3},
-		{client.Default, "waiting", "stale", 500 * time.Millisecond, 3},
-		{client.Available, "quorum", "stale", 0, 1},
-	} {
-		t.Run(string(test.setting)+" "+test.others, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				nodes := &isolatedTransport{others: test.others}
-				store := open(t, client.Config{Nodes: []string{"a", "b", "c"}, Transport: nodes, Consistency: test.setting})
-				wantErr(t, errOf(store.Get(client.WithConsistency(t.Context(), client.Available), "discover", nil)), nil)
-				time.Sleep(10 * time.Second)
-				ctx := client.WithSession(t.Context())
-				for range 3 {
-					begin, value := time.Now(), ""
-					nodes.reads.Store(0)
-					wantErr(t, errOf(store.Get(ctx, "x", &value)), nil)
-					if seen := client.SessionState(ctx); value != test.value || seen != "store-one-xy-"+test.value {
-						t.Errorf("read %q, and the session is %q; want only %q", value, seen, test.value)
-					}
-					if took := time.Since(begin); took > test.took+20*time.Millisecond || nodes.reads.Load() != test.requests {
-						t.Errorf("%d requests in %v, want %d in %v", nodes.reads.Load(), took, test.requests, test.took)
-					}
-					test.took, test.requests = 0, 1
-					time.Sleep(time.Second)
-				}
-			})
-		})
-	}
-}
-
-// TestStrandedSessionAffectsNoOther checks that nodes which wait for the dependencies of one session still serve the
-// reads of others.
-func TestStrandedSessionAffectsNoOther(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := &isolatedTransport{others: "waiting"}
-		store := open(t, client.Config{Nodes: []string{"a", "b", "c"}, Transport: nodes})
-		stranded := client.WithSession(t.Context())
-		wantErr(t, errOf(store.Get(client.WithConsistency(stranded, client.Available), "x", nil)), nil)
-		time.Sleep(50 * time.Millisecond) // the discovery has ended, and is too recent to be repeated
-		wantErr(t, errOf(store.Get(stranded, "x", nil)), nil)
-		synctest.Wait()
-
-		nodes.others = "quorum"
-		var value string
-		if wantErr(t, errOf(store.Get(client.WithSession(t.Context()), "x", &value)), nil); value != "current" {
-			t.Errorf("a new session has read %q, want the current value", value)
-		}
-	})
-}
-
-// TestHangingNodeInIsolatedRegion checks that only one read waits for a hanging node, although the node that responds
-// in its place has no quorum.
-func TestHangingNodeInIsolatedRegion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := &isolatedTransport{others: "isolated", status: strings.TrimPrefix(regionsApart, "200 ")}
-		store := open(t, client.Config{Nodes: []string{"a", "b"}, Transport: nodes})
-		wantErr(t, errOf(store.Get(t.Context(), "discover", nil)), nil)
-		time.Sleep(time.Second)
-		synctest.Wait()
-
-		nodes.hanging = "a"
-		for i := range 3 {
-			begin := time.Now()
-			wantErr(t, errOf(store.Get(t.Context(), "x", nil)), nil)
-			if took := time.Since(begin); (took > 0) != (i == 0) {
-				t.Errorf("read %d took %v, want a delay only for read 0", i, took)
+		synctest.Test(t, func(t *testing.T) {
+			nodes := &writeRecorder{statuses: []string{keepsIDs}, lines: test.lines}
+			store := open(t, client.Config{Nodes: []string{"a", "b"}, Transport: nodes, Consistency: test.setting})
+			got := !test.want
+			if err := store.Put(t.Context(), "x", 1, client.Committed(&got)); got != test.want {
+				t.Errorf("%s: committed is %t, want %t; error: %v", test.name, got, test.want, err)
 			}
+		})
+	}
+}
+
+// TestAdviceWithoutQuorum checks that an error names the setting Available only if that would help.
+func TestAdviceWithoutQuorum(t *testing.T) {
+	const causal = "No quorum; for a causal call, which needs no quorum, use client.Available"
+	update := func(ctx context.Context, s *client.Store) error {
+		return errOf(client.Update(ctx, s, "x", func(int, bool) (int, error) { return 1, nil }))
+	}
+	for _, test := range []struct {
+		name string
+		call call
+		want string
+	}{
+		{"put", put(), causal},
+		{"addition", with(client.Default, add()), causal},
+		{"read", get, causal},
+		{"condition", put(client.IfAbsent()), "No quorum"},
+		{"own idempotency key", with(client.Available, put(client.IdempotencyKey("own"))), "No quorum"},
+		{"update", update, "No quorum"},
+		{"guarded key", with(client.Available, put()), "No quorum; the key takes only commands, which need a quorum"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store := open(t, client.Config{Nodes: []string{"a", "b"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
+				if strings.HasPrefix(r.URL.Path, "/key-value-store") {
+					return http.StatusServiceUnavailable, strings.TrimPrefix(noQuorum, "503 ")
+				}
+				return http.StatusOK, strings.TrimPrefix(keepsIDs, "200 ")
+			})})
+			if err := test.call(t.Context(), store); !errors.Is(err, client.Unavailable) || !strings.Contains(err.Error(), test.want) ||
+				strings.Contains(err.Error(), test.want+";") {
+				t.Errorf("%s: got %v, want Unavailable with the reason %q", test.name, err, test.want)
+			}
+		})
+	}
+}
+
+// TestReadAtIsolatedNode reads three times while the nearest node has no quorum.
+func TestReadAtIsolatedNode(t *testing.T) {
+	for setting, want := range map[client.Consistency]struct {
+		value    string
+		requests int64
+	}{"": {"current", 4}, client.Available: {"stale", 3}} {
+		synctest.Test(t, func(t *testing.T) {
+			var reads atomic.Int64
+			nodes := handlerTransport(func(r *http.Request) (int, string) {
+				isolated := r.URL.Host == "a"
+				if !strings.HasPrefix(r.URL.Path, "/key-value-store/") {
+					if !isolated {
+						time.Sleep(10 * time.Millisecond)
+					}
+					return http.StatusOK, "{}"
+				}
+				switch reads.Add(1); {
+				case !isolated:
+					return http.StatusOK, `{"doesExist":true,"value":"current","committed":true}`
+				case r.URL.Query().Has("quorum"):
+					return http.StatusServiceUnavailable, strings.TrimPrefix(noQuorum, "503 ")
+				}
+				return http.StatusOK, `{"doesExist":true,"value":"stale"}`
+			})
+			store := open(t, client.Config{Nodes: []string{"a", "b", "c"}, Transport: nodes, Consistency: setting})
+			wantErr(t, with(client.Available, get)(t.Context(), store), nil)
+			time.Sleep(10 * time.Second) // until the discovery has measured the latencies
+			reads.Store(0)
+			for range 3 {
+				var value string
+				if wantErr(t, errOf(store.Get(t.Context(), "x", &value)), nil); value != want.value {
+					t.Errorf("with the setting %q, the value is %q, want %q", setting, value, want.value)
+				}
+			}
+			if reads.Load() != want.requests {
+				t.Errorf("with the setting %q, the reads took %d requests, want %d", setting, reads.Load(), want.requests)
+			}
+		})
+	}
+}
+
+// TestTornPageIsRetried lists keys at a node that first returns a torn page, as a node of 0.7.0 can.
+func TestTornPageIsRetried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := &scriptedTransport{lines: map[string][]string{"a": {
+			`200 {"committed":true,"torn":true,"entries":[{"key":"album"}]}`,
+			`200 {"committed":true,"entries":[{"key":"album"},{"key":"photo"}]}`,
+		}}}
+		var keys []string
+		for entry, err := range open(t, client.Config{Nodes: []string{"a"}, Transport: node}).Entries(t.Context(), "") {
+			wantErr(t, err, nil)
+			keys = append(keys, entry.Key)
+		}
+		if want := []string{"album", "photo"}; !slices.Equal(keys, want) {
+			t.Errorf("the keys are %q, want %q", keys, want)
 		}
 	})
 }

@@ -53,9 +53,6 @@ func (s *scriptedTransport) line(r *http.Request) string {
 		}
 		return "200 {}"
 	}
-	if r.Header.Get("If-Match") == new(client.Entry).Tag() { // no value has this tag, so the request cannot write
-		return unmet
-	}
 	s.requests = append(s.requests, strings.TrimSuffix(node+" "+r.Header.Get("X-Causal-Metadata"), " "))
 	s.first = cmp.Or(s.first, r.URL.Host)
 	lines := s.lines[node]
@@ -68,6 +65,7 @@ func (s *scriptedTransport) line(r *http.Request) string {
 // Canned responses.
 const (
 	done           = `200 {"message":"Updated successfully","causal-metadata":"store-one-xy-2"}`
+	committed      = `200 {"committed":true}`
 	busy           = `503 {"error":"Shard is down","code":"unavailable"}`
 	outcomeUnknown = `503 {"error":"Outcome unknown","code":"unknown"}`
 	tookEffect     = `503 {"error":"The write took effect","code":"took-effect","causal-metadata":"store-one-xy-2"}`
@@ -136,7 +134,7 @@ func TestHedgedRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const found = `200 {"doesExist":true,"value":7,"causal-metadata":"store-one-xy-1"}`
 		s := &scriptedTransport{lines: map[string][]string{"a": {"silence"}, "b": {found}}}
-		store, err := client.New(client.Config{Nodes: []string{"a", "b"}, Transport: s})
+		store, err := client.New(client.Config{Nodes: []string{"a", "b"}, Transport: s, Consistency: client.Available})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -153,7 +151,7 @@ func TestHedgedRead(t *testing.T) {
 // TestHedgedReadThroughBalancer uses a single URL that leads first to a hung node and then to a healthy one.
 func TestHedgedReadThroughBalancer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, begin := open(t, client.Config{Nodes: []string{"a"}, Transport: &scriptedTransport{lines: map[string][]string{"a": {"silence", done}}}}), time.Now()
+		store, begin := open(t, client.Config{Nodes: []string{"a"}, Transport: &scriptedTransport{lines: map[string][]string{"a": {"silence", committed}}}}), time.Now()
 		if _, err := store.Get(t.Context(), "x", nil); err != nil || time.Since(begin) != time.Second {
 			t.Errorf("%v after %v", err, time.Since(begin))
 		}
@@ -162,7 +160,7 @@ func TestHedgedReadThroughBalancer(t *testing.T) {
 
 func TestHedgedListingThroughBalancer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		balancer := &scriptedTransport{lines: map[string][]string{"a": {"silence", "silence", done}}}
+		balancer := &scriptedTransport{lines: map[string][]string{"a": {"silence", "silence", committed}}}
 		store := open(t, client.Config{Nodes: []string{"a"}, Transport: balancer})
 		wantErr(t, errOf(store.Snapshot(t.Context(), "x")), nil)
 	})
@@ -230,7 +228,7 @@ func TestOtherStores(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := &scriptedTransport{lines: map[string][]string{"a": test.lines}}
-				store, err := client.New(client.Config{Nodes: []string{"a"}, Transport: s})
+				store, err := client.New(client.Config{Nodes: []string{"a"}, Transport: s, Consistency: client.Available})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -35,7 +35,7 @@ func (h *hangingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		<-r.Context().Done()
 		return nil, r.Context().Err()
 	}
-	body := "{}"
+	body := `{"committed":true}`
 	if r.Header.Get("Accept") != "" {
 		body = `data: {"all":true}` + "\n\n"
 	}
@@ -94,7 +94,6 @@ func TestCanceledCallsLeaveHungNode(t *testing.T) {
 
 // TestRetriesAreBounded sends many calls to a node that rejects them all.
 func TestRetriesAreBounded(t *testing.T) {
-	get := func(ctx context.Context, s *client.Store) error { return errOf(s.Get(ctx, "x", nil)) }
 	for _, do := range []call{put(), get} {
 		synctest.Test(t, func(t *testing.T) {
 			const calls = 500
@@ -153,7 +152,7 @@ func TestAge(t *testing.T) {
 // node must reject that stream and still serve other watchers.
 func TestStreamAheadOfNode(t *testing.T) {
 	t.Parallel()
-	store, ctx := storetest.New(t), client.WithSession(t.Context())
+	store, ctx := storetest.New(t), client.WithSession(client.WithConsistency(t.Context(), client.Available))
 	store.Partition(store.Nodes[0])
 	if err := store.Nodes[0].Client().Put(ctx, "x", 1); err != nil {
 		t.Fatal(err)
@@ -202,13 +201,13 @@ func TestAgeOfSlowLoop(t *testing.T) {
 	})
 }
 
-// TestSnapshotFromWatch takes a snapshot from a node that returns a torn page.
+// TestSnapshotFromWatch takes a snapshot that is larger than a page.
 func TestSnapshotFromWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
 			switch query := r.URL.Query(); {
 			case r.Header.Get("Accept") == "":
-				return 200, `{"torn":true,"entries":[{"key":"reply"}]}`
+				return 200, `{"committed":true,"next":"/key-value-store-keys?after=reply","entries":[{"key":"reply"}]}`
 			case query.Get("prefix") == "down":
 				return 503, `{"error":"Shard is down","code":"unavailable"}`
 			}
@@ -232,7 +231,7 @@ func TestLateResponseKeepsSession(t *testing.T) {
 			if strings.HasSuffix(r.URL.Path, "/slow") {
 				time.Sleep(1500 * time.Millisecond)
 			}
-			return 200, `{"causal-metadata":"store-one-xy-` + r.Method + `"}`
+			return 200, `{"committed":true,"causal-metadata":"store-one-xy-` + r.Method + `"}`
 		})})
 		ctx := client.WithSession(t.Context())
 		go func() { _, _ = store.Get(ctx, "slow", nil) }()

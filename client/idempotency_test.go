@@ -36,12 +36,6 @@ const (
 	hidden      = "403 <html>"
 	unsupported = `200 {"address":"a","cluster":"c","repeat-window-seconds":300}`
 	twoRegions  = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"}]}`
-
-	// The same, with the warning of /readyz.
-	regionsApart = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"}],"warning":"No quorum"}`
-
-	mixedRegions = `200 {"cluster":"c","repeat-window-seconds":300,"multi-region-shards":["1"],"nodes":[{"shard-id":"1"},{"shard-id":"2"}]}`
-	noQuorumIn1  = `503 {"error":"No quorum","code":"unavailable","needs":"quorum","shard-id":"1"}`
 )
 
 // writeRecorder is a RoundTripper that records writes and responds to each with the next of its lines. The last line
@@ -51,7 +45,7 @@ type writeRecorder struct {
 	statuses []string // responses of /sequitur/nodes, before and after the first write
 	lines    []string
 	ids      []string
-	requests []string // such as "id1 w=1 0s": which idempotency key, w, and the time since the first write
+	requests []string // such as "id1 w=all 0s": idempotency key, w, "causal" without quorum=true, and time
 	begin    time.Time
 }
 
@@ -89,10 +83,11 @@ func (l *writeRecorder) line(r *http.Request) string {
 			words = append(words, fmt.Sprint("id", 1+slices.Index(l.ids, values[0])))
 		}
 	}
-	for _, name := range []string{"w", "quorum"} {
-		if value := r.URL.Query().Get(name); value != "" {
-			words = append(words, name+"="+value)
-		}
+	if w := r.URL.Query().Get("w"); w != "" {
+		words = append(words, "w="+w)
+	}
+	if quorum := r.URL.Query().Get("quorum"); quorum != "true" {
+		words = append(words, strings.TrimSuffix("causal quorum="+quorum, " quorum="))
 	}
 	if r.Header.Get("If-Match") != "" {
 		words = append(words, "if-match")
@@ -103,6 +98,8 @@ func (l *writeRecorder) line(r *http.Request) string {
 }
 
 type call func(context.Context, *client.Store) error
+
+func get(ctx context.Context, s *client.Store) error { return errOf(s.Get(ctx, "x", nil)) }
 
 func put(options ...client.Option) call {
 	return func(ctx context.Context, s *client.Store) error { return s.Put(ctx, "x", 1, options...) }
@@ -125,7 +122,8 @@ func errOf[T any](_ T, err error) error { return err }
 // TestWriteRetries gives one write a sequence of responses and checks each attempt.
 func TestWriteRetries(t *testing.T) {
 	absent, own, repeatable := client.IfAbsent(), client.IdempotencyKey("own"), client.Repeatable()
-	quorum, noID, plainPut := client.RequireQuorum(), client.WithoutIdempotencyKey(), with(client.Available, put())
+	quorum, noID := client.RequireQuorum(), client.WithoutIdempotencyKey()
+	causal := func(do call) call { return with(client.Available, do) }
 	values := write(client.Put("a", 1), client.Delete("b"))
 	batch := func(ctx context.Context, s *client.Store) error { return s.PutAll(ctx, map[string]any{"x": 1}) }
 	for _, test := range []struct {
@@ -137,11 +135,7 @@ func TestWriteRetries(t *testing.T) {
 		want  error
 		after time.Duration
 	}{
-		{"a plain write needs no quorum", plainPut, nil, []string{busy, done}, "id1 w=1 0s, id1 w=1 0s", nil, 0},
-		{"its repetition waits for until", plainPut, nil, []string{"broken", done}, "id1 w=1 0s, id1 3s", nil, 3 * time.Second},
-		{"or for the node's second", plainPut, nil, []string{outcomeUnknown, outcomeUnknown, done}, "id1 w=1 0s, id1 1s, id1 1.05s", nil, 1050 * time.Millisecond},
-		{"a node may forward it just before it dies", plainPut, nil, []string{"broken after 5s", done}, "id1 w=1 0s, id1 6s", nil, 6 * time.Second},
-		{"a conditional one is repeated at once", put(absent), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
+		{"a command is repeated at once", put(absent), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
 		{"a command leaves a slow node", add(), nil, []string{"silence", written}, "id1 0s, id1 4s", nil, 4 * time.Second},
 		{"but only once", add(), nil, []string{"silence", busy, "silence"}, "id1 0s, id1 4s, id1 4.05s", client.Unknown, 30 * time.Second},
 		{"a wait for replicas is not slow", put(client.WaitForAllReplicas()), nil, []string{"silence"}, "id1 w=all 0s", client.Unknown, 30 * time.Second},
@@ -154,56 +148,36 @@ func TestWriteRetries(t *testing.T) {
 		{"it returns", add(), nil, []string{outcomeUnknown, noQuorum, noQuorum, done}, "id1 0s, id1 …", nil, 50 * time.Millisecond},
 		{"the window ends", add(), []string{`200 {"cluster":"c","repeat-window-seconds":4}`}, []string{outcomeUnknown, busy}, "id1 0s, id1 …", client.Unknown, 2550 * time.Millisecond},
 
-		{"a default write is a command", put(), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
+		{"a default write is a command", with(client.Default, put()), nil, []string{"broken", done}, "id1 0s, id1 0s", nil, 0},
+		{"also across regions", put(), []string{twoRegions}, []string{done}, "id1 0s", nil, 0},
+		{"and with w=local", put(client.WaitForLocalMajority()), nil, []string{done}, "id1 w=local 0s", nil, 0},
 		{"it looks for a quorum at the other node", put(), nil, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
-		{"it is plain if no node has one", put(), nil, []string{noQuorum, noQuorum, done}, "id1 0s, id1 0s, id1 w=1 0s", nil, 0},
-		{"a busy node may have one", put(), nil, []string{noQuorum, busy, done}, "id1 0s, id1 0s, id1 50ms", nil, 50 * time.Millisecond},
-		{"it is plain once a doubt is settled", put(), nil, []string{outcomeUnknown, noQuorum, noQuorum, done}, "id1 0s, id1 0s, id1 50ms, id1 w=1 1s", nil, time.Second},
-		{"it is a command again in the next round", put(), nil, []string{noQuorum, noQuorum, busy, busy, done},
-			"id1 0s, id1 0s, id1 w=1 0s, id1 w=1 0s, id1 50ms", nil, 50 * time.Millisecond},
-		{"an addition goes on without a quorum", add(), nil, []string{noQuorum, noQuorum, done}, "id1 0s, id1 0s, 0s", nil, 0},
-		{"and is not repeated then", add(), nil, []string{noQuorum, noQuorum, outcomeUnknown, done}, "id1 0s, id1 0s, 0s", client.Unknown, time.Second},
-		{"one with a bound does not", add(client.AtLeast(0)), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
-		{"values go on", values, nil, []string{noQuorum, noQuorum, written}, "id1 0s, id1 0s, 0s", nil, 0},
-		{"a counter beside them does not", write(client.Put("a", 1), client.Add("b", 1)), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
-		{"nor does KeepTTL", put(client.KeepTTL()), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
-		{"copies go on", put(client.WaitForMajority()), nil, []string{noQuorum, noQuorum, tookEffect},
-			"id1 w=majority 0s, id1 w=majority 0s, w=majority 0s", client.TookEffect, 0},
-		{"a repeatable write goes on after a doubt", with(client.Available, put(repeatable)), nil, []string{"broken", noQuorum, done},
-			"id1 w=1 0s, id1 3s, 3s", nil, 3 * time.Second},
-		{"once the doubt is settled", add(repeatable), nil, []string{outcomeUnknown, noQuorum, noQuorum, done}, "id1 0s, id1 0s, id1 50ms, 1s", nil, time.Second},
+		{"it fails if no node has one", put(), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
 
-		{"a write stays in its region", put(), []string{twoRegions}, []string{done}, "id1 w=1 0s", nil, 0},
-		{"also once its shard is known", put(), []string{mixedRegions}, []string{noQuorumIn1, done}, "id1 0s, id1 w=1 0s", nil, 0},
-		{"an addition there goes to a node with a quorum", add(), []string{twoRegions}, []string{noQuorum, done}, "id1 0s, id1 0s", nil, 0},
-		{"or else falls back at once", add(), []string{regionsApart}, []string{noQuorum, done}, "id1 0s, 0s", nil, 0},
-		{"a strong write leaves it", with(client.Strong, put()), []string{twoRegions}, []string{done}, "id1 quorum=true 0s", nil, 0},
-		{"a strong write has no fallback", with(client.Strong, put()), nil, []string{noQuorum}, "id1 quorum=true 0s, id1 …", client.Unavailable, 30 * time.Second},
-		{"an available addition is plain", with(client.Available, add()), nil, []string{done}, "0s", nil, 0},
-		{"so are available values", with(client.Available, values), nil, []string{written}, "w=1 0s", nil, 0},
-		{"but not a condition", with(client.Available, put(absent)), nil, []string{done}, "id1 0s", nil, 0},
+		{"a causal write moves on after a rejection", causal(put()), nil, []string{busy, done}, "w=1 causal 0s, w=1 causal 0s", nil, 0},
+		{"also for a guarded key", causal(put()), nil, []string{noQuorum, done}, "w=1 causal 0s, w=1 causal 0s", nil, 0},
+		{"but not after a lost response", causal(put()), nil, []string{"broken", done}, "w=1 causal 0s", client.Unknown, 3 * time.Second},
+		{"nor after an unknown outcome", causal(add()), nil, []string{outcomeUnknown, done}, "w=1 causal 0s", client.Unknown, time.Second},
+		{"a node may forward it just before it dies", causal(put()), nil, []string{"broken after 5s"}, "w=1 causal 0s", client.Unknown, 6 * time.Second},
+		{"a repeatable one waits for until", causal(put(repeatable)), nil, []string{"broken", done}, "w=1 causal 0s, w=1 causal 3s", nil, 3 * time.Second},
+		{"values are causal", causal(values), nil, []string{written}, "w=1 causal 0s", nil, 0},
+		{"so is a wait for replicas", causal(add(client.WaitForMajority())), nil, []string{done}, "w=majority causal quorum=false 0s", nil, 0},
+		{"a counter beside values is not", causal(write(client.Put("a", 1), client.Add("b", 1))), nil, []string{written}, "id1 0s", nil, 0},
+		{"nor is a condition", causal(put(absent)), nil, []string{done}, "id1 0s", nil, 0},
+		{"nor a bound", causal(add(client.AtLeast(0))), nil, []string{done}, "id1 0s", nil, 0},
+		{"nor KeepTTL", causal(put(client.KeepTTL())), nil, []string{written}, "id1 0s", nil, 0},
+		{"nor RequireQuorum", causal(put(quorum)), nil, []string{done}, "id1 0s", nil, 0},
+		{"nor an own id", causal(put(own)), nil, []string{done}, "id1 0s", nil, 0},
 		{"an unknown setting", with("eventual", put()), nil, []string{done}, "", client.Invalid, 0},
-
-		{"RequireQuorum omits w=1", put(quorum), nil, []string{noQuorum, done}, "id1 quorum=true 0s, id1 quorum=true 0s", nil, 0},
-		{"RequireQuorum prevents the fallback", write(client.Put("a", 1), client.Delete("b"), quorum), nil, []string{noQuorum},
-			"id1 quorum=true 0s, id1 …", client.Unavailable, 30 * time.Second},
-		{"RequireQuorum needs no id", put(quorum, client.WithoutIdempotencyKey()), nil, []string{done}, "quorum=true 0s", nil, 0},
-		{"RequireQuorum is kept after a rejection", put(quorum), nil, []string{invalid, done}, "id1 quorum=true 0s", client.Invalid, 0},
 
 		{"an own id may be a repetition", put(own), nil, []string{noQuorum}, "id1 0s, id1 …", client.Unavailable, 30 * time.Second},
 		{"it may be used up", put(own), nil, []string{reused}, "id1 0s", client.Invalid, 0},
 		{"it is not ignored", put(own), []string{hidden}, []string{done}, "", client.Unavailable, 30 * time.Second},
-		{"no id", put(noID), nil, []string{"broken", done}, "quorum=true 0s", client.Unknown, 3 * time.Second},
-		{"no id, and a doubt despite a quorum", put(noID), nil, []string{outcomeUnknown, unmet}, "quorum=true 0s, quorum=true if-match 1s", client.Unknown, time.Second},
-		{"no id, and a doubt because it is lost", put(noID), nil, []string{outcomeUnknown, noQuorum, noQuorum, done},
-			"quorum=true 0s, quorum=true if-match 1s, quorum=true if-match 1.05s, 1.05s", nil, 1050 * time.Millisecond},
-		{"no id, and a doubt about a plain write", with(client.Available, put(noID)), nil, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
-		{"no id and no quorum", put(noID), nil, []string{noQuorum, noQuorum, done}, "quorum=true 0s, quorum=true 0s, 0s", nil, 0},
-		{"an addition without one is plain", add(noID), nil, []string{done}, "0s", nil, 0},
+		{"no id", put(noID), nil, []string{"broken", done}, "0s", client.Unknown, 3 * time.Second},
 		{"a batch has one", batch, nil, []string{outcomeUnknown, done}, "id1 0s, id1 0s", nil, 0},
-		{"a plain batch has none", with(client.Available, batch), nil, []string{done}, "0s", nil, 0},
+		{"a causal batch has none", causal(batch), nil, []string{outcomeUnknown, done}, "w=1 causal 0s", client.Unknown, time.Second},
 
-		{"a proxy hides the window", add(), []string{hidden}, []string{outcomeUnknown, done}, "quorum=true 0s", client.Unknown, time.Second},
+		{"a proxy hides the window", add(), []string{hidden}, []string{outcomeUnknown, done}, "0s", client.Unknown, time.Second},
 		{"an unsupported node gets no write", put(), []string{unsupported}, []string{done}, "", client.Unavailable, 30 * time.Second},
 		{"a write that waits for an upgrade keeps its id", put(), nil, []string{noRelease, done}, "id1 0s, id1 0s", nil, 0},
 	} {

@@ -96,7 +96,7 @@ func testTransportBurst(t *testing.T) {
 	for _, replicas := range []int{6, 100} {
 		m := newTokenIssuer(1)
 		store := open(t, client.Config{Nodes: []string{"a"}, Transport: handlerTransport(func(r *http.Request) (int, string) {
-			return 200, fmt.Sprintf(`{"causal-metadata":%q}`, m.union(m.write(0, replicas), r.Header.Get("X-Causal-Metadata")))
+			return 200, fmt.Sprintf(`{"committed":true,"causal-metadata":%q}`, m.union(m.write(0, replicas), r.Header.Get("X-Causal-Metadata")))
 		})})
 		ctx := client.WithSession(t.Context())
 		if _, err := store.Get(ctx, "x", nil); err != nil {
@@ -157,7 +157,7 @@ func TestFirstCallWithForeignToken(t *testing.T) {
 			if r.URL.Path == "/key-value-store/x" {
 				accepted <- sent
 			}
-			return 200, fmt.Sprintf(`{"causal-metadata":%q}`, own)
+			return 200, fmt.Sprintf(`{"committed":true,"causal-metadata":%q}`, own)
 		})})
 		if err := call(client.WithSession(t.Context(), newTokenIssuer(2).write(0, 1), own, newTokenIssuer(3).write(0, 1)), store); err != nil {
 			t.Fatal(err)

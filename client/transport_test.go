@@ -29,7 +29,7 @@ func TestTransportIgnoresCancellation(t *testing.T) {
 				if strings.HasSuffix(r.URL.Path, "/x") && reads.Add(1) <= slowReads {
 					time.Sleep(time.Minute)
 				}
-				return http.StatusOK, "{}"
+				return http.StatusOK, `{"committed":true}`
 			})
 			store, err := client.New(client.Config{Nodes: []string{"a", "b"}, Transport: transport, Patience: time.Second})
 			if err != nil {

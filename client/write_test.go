@@ -111,7 +111,7 @@ func TestFullSet(t *testing.T) {
 	}
 }
 
-// TestBothSidesWrite partitions one node, and checks that both sides accept additions, insertions and transactions.
+// TestBothSidesWrite partitions one node, and checks that both sides accept causal additions, insertions and transactions.
 // Until the node detects the partition it may forward an addition to the other side, with an unknown outcome.
 func TestBothSidesWrite(t *testing.T) {
 	t.Parallel()
@@ -126,7 +126,7 @@ func TestBothSidesWrite(t *testing.T) {
 	})
 	var seen []string
 	for i, name := range []string{"few", "many"} {
-		store, ctx := nodes.Nodes[i].Client(), client.WithSession(t.Context())
+		store, ctx := nodes.Nodes[i].Client(), client.WithSession(client.WithConsistency(t.Context(), client.Available))
 		wantErr(t, errOf(store.Add(ctx, "count", 1)), nil)
 		wantErr(t, store.Insert(ctx, "set", name), nil)
 		wantErr(t, errOf(store.Write(ctx, client.Put(name+"/1", 1), client.Put(name+"/2", 2))), nil)
@@ -136,12 +136,12 @@ func TestBothSidesWrite(t *testing.T) {
 	wantValues(client.WithSession(t.Context(), seen...), t, nodes.Client(), map[string]string{"count": "2", "set": `["few","many"]`, "few/2": "2", "many/2": "2"})
 }
 
-// TestRequireQuorum stops one of a shard's two replicas. A transaction of plain values then proceeds without a quorum,
-// unless it has the option RequireQuorum.
+// TestRequireQuorum stops one of a shard's two replicas. With the setting Available, a transaction of values
+// then proceeds, unless it has the option RequireQuorum.
 func TestRequireQuorum(t *testing.T) {
 	t.Parallel()
 	nodes := storetest.Start(t, 2, 1)
-	store, ctx := nodes.Nodes[0].Client(), t.Context()
+	store, ctx := nodes.Nodes[0].Client(), client.WithConsistency(t.Context(), client.Available)
 	wantCommitted := func(value int, option client.Option, want bool) {
 		t.Helper()
 		results, err := store.Write(ctx, client.Put("a", value), client.Put("b", value), option)
@@ -150,7 +150,7 @@ func TestRequireQuorum(t *testing.T) {
 		}
 	}
 	wantCommitted(1, client.RequireQuorum(), true)
-	wantCommitted(2, client.WaitForAllReplicas(), true)
+	wantCommitted(2, client.WaitForAllReplicas(), false)
 
 	nodes.Nodes[1].Stop()
 	wantCommitted(3, client.Option{}, false)

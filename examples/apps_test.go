@@ -1,7 +1,6 @@
 package examples_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -106,7 +105,6 @@ func (w *world) client() *client.Store {
 }
 
 // lossyTransport drops some responses to idempotent writes, because few faults fall between a write and its response.
-// It also counts torn pages, which are not consistent snapshots and which Snapshot reads again.
 type lossyTransport struct {
 	*world
 	next http.RoundTripper
@@ -114,22 +112,15 @@ type lossyTransport struct {
 
 func (n lossyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer, err := n.next.RoundTrip(r)
-	if err != nil || r.Header.Get("Accept") == "text/event-stream" {
-		return answer, err
-	}
-	body, err := io.ReadAll(answer.Body)
-	if answer.Body.Close(); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	hasID := slices.ContainsFunc(slices.Collect(maps.Keys(r.Header)), func(name string) bool { return strings.EqualFold(name, "Idempotency-Key") })
 	if hasID && answer.StatusCode < http.StatusInternalServerError && rand.IntN(50) == 0 {
+		answer.Body.Close()
 		n.count("lost answers")
 		return nil, io.ErrUnexpectedEOF
 	}
-	if bytes.Contains(body, []byte(`"torn":true`)) {
-		n.count("torn pages")
-	}
-	answer.Body = io.NopCloser(bytes.NewReader(body))
 	return answer, nil
 }
 

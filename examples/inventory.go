@@ -10,7 +10,7 @@ import (
 // Inventory tracks the stock of items. It never sells an item that is out of stock.
 type Inventory struct{ Store *client.Store }
 
-// Restock adds n units of an item. It succeeds even during a network partition, on either side.
+// Restock adds n units of an item.
 func (i Inventory) Restock(ctx context.Context, item string, n int64) error {
 	_, err := i.Store.Add(ctx, "stock/"+item, n)
 	return err

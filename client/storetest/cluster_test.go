@@ -56,10 +56,11 @@ func TestPartition(t *testing.T) {
 	store, ctx := storetest.New(t), client.WithSession(t.Context())
 	store.Partition(store.Nodes[0])
 	put(ctx, t, store.Nodes[1], nil, client.WaitForMajority())
-	if _, err := store.Nodes[0].Client().Get(client.WithSession(briefly(t), client.SessionState(ctx)), "x", nil); !errors.Is(err, client.Unavailable) {
+	behindCut := client.WithConsistency(briefly(t), client.Available)
+	if _, err := store.Nodes[0].Client().Get(client.WithSession(behindCut, client.SessionState(ctx)), "x", nil); !errors.Is(err, client.Unavailable) {
 		t.Errorf("a read of the session behind the cut: %v", err)
 	}
-	has(t.Context(), t, store.Nodes[0], false)
+	has(client.WithConsistency(t.Context(), client.Available), t, store.Nodes[0], false)
 	store.Heal()
 	has(ctx, t, store.Nodes[0], true)
 	store.Partition(store.Nodes[1:]...) // a test may end during a partition

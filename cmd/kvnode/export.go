@@ -34,7 +34,7 @@ To bring back the deleted keys of one prefix:
 
 A large export is sorted in a temporary file in $TMPDIR. A nonzero exit code means that the export is incomplete.
 
-If a shard has no quorum, export warns that acknowledged writes may be missing. With --consistency strong, it fails.
+If a shard has no quorum, export fails. With --consistency available, it warns that acknowledged writes may be missing.
 
 With --continue FILE, export appends the keys after the last complete line of FILE. A node sends a new snapshot, so
 the file as a whole is consistent only if one run has written it.`
@@ -86,7 +86,7 @@ func newExportCommand(env environment) *cobra.Command {
 	command.Flags().StringVar(&selection.end, "end", "", "export only the keys less than `KEY`")
 	command.Flags().StringVar(&file, "continue", "", "append to `FILE`, resuming after the last key in it")
 	addSettingFlags(command, []setting{
-		{flag: consistencyFlag, usage: "`SETTING`: strong needs a quorum in every shard; default and available do not"},
+		{flag: consistencyFlag, usage: "`SETTING`: strong needs a quorum in every shard; available does not (default: strong)"},
 	})
 	addClientFlags(command)
 	return command
@@ -108,8 +108,8 @@ func newExportRequest(settings settingSource, env environment, addressOrURL, pre
 		nodes:  []string{url},
 		prefix: prefix,
 	}
-	if consistency == client.Strong {
-		request.ifStale = "pass --consistency default"
+	if consistency != client.Available {
+		request.ifStale = "pass --consistency available"
 	}
 	return request, nil
 }

@@ -245,13 +245,13 @@ func testBadLines(t *testing.T, c *cluster) {
 	}
 }
 
-// TestImportOfUnknownOutcome checks that import retries a write with an unknown outcome, and warns about it.
+// TestImportOfUnknownOutcome checks that a causal import stops at a write with an unknown outcome.
 func TestImportOfUnknownOutcome(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	asked := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodGet || r.Header.Get("If-Match") != "" { // the client's discovery, or its probe for a quorum
+		if r.Method == http.MethodGet { // the client's discovery
 			fmt.Fprint(w, "{}")
 			return
 		}
@@ -263,8 +263,8 @@ func TestImportOfUnknownOutcome(t *testing.T) {
 		fmt.Fprint(w, "{}")
 	}))
 	defer server.Close()
-	code, stdout, stderr := execute(context.Background(), nil, "import", server.URL, file(t, "one", `{"key":"a","value":1}`))
-	if code != exitOK || !strings.HasSuffix(stdout, ": 1 line imported\n") || !strings.Contains(stderr, ": 1 line was written again") || asked != 2 {
+	code, stdout, stderr := execute(context.Background(), nil, "import", server.URL, file(t, "one", `{"key":"a","value":1}`), "--consistency=available")
+	if code != exitFailed || !strings.Contains(stderr, "resume with --from-line 1") || asked != 1 {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
 }

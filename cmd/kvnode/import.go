@@ -55,8 +55,8 @@ key is deleted. A time without a zone, as MySQL prints it, requires --time-zone.
 line numbers and skipped; the exit code is then 1. import warns of an unknown field that looks like an expiry, and of a
 "ttl" that looks like a Unix time.
 
-Each line is written as by kvnode put: with --consistency strong, the import stops if there is no quorum. With default,
-it warns and continues with plain writes.
+Each line is written as by kvnode put, so the import stops if there is no quorum. With --consistency available it needs
+none, but stops at a write whose outcome is unknown.
 
 With --skip-existing, import only creates keys, so the first line of a key wins. That always needs a quorum. With
 --dry-run, it writes nothing, and lists the keys that it would create, overwrite or delete.
@@ -84,8 +84,7 @@ A line that is imported again overwrites any write of its key in between.`,
 			if err != nil {
 				return err
 			}
-			stderr := &serialWriter{w: env.stderr}
-			writer, err := newImportClient(web, url, consistency, timeout, stderr)
+			writer, err := newImportClient(web, url, consistency, timeout)
 			if err != nil {
 				return err
 			}
@@ -105,7 +104,7 @@ A line that is imported again overwrites any write of its key in between.`,
 			defer stop()
 			imp := &importer{
 				stdout:   env.stdout,
-				stderr:   stderr,
+				stderr:   env.stderr,
 				writer:   writer,
 				window:   newImportWindow(consistency),
 				name:     name,
@@ -124,18 +123,6 @@ A line that is imported again overwrites any write of its key in between.`,
 	addSettingFlags(command, []setting{consistencySetting})
 	addClientFlags(command)
 	return command
-}
-
-// serialWriter makes a writer safe for concurrent use.
-type serialWriter struct {
-	mu sync.Mutex
-	w  io.Writer
-}
-
-func (s *serialWriter) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.w.Write(p)
 }
 
 // parseTimeZone parses the value of --time-zone. It returns nil if name is empty.
@@ -226,11 +213,6 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 		return usagef("--from-line is %d, but %s ends with line %s", imp.fromLine, imp.name, words.Grouped(imp.line))
 	}
 	imp.mode.printSummary(imp.stdout, imp.name, imp.effects)
-	if n := imp.writer.repeated.Load(); n > 0 {
-		fmt.Fprintf(imp.stderr, "%s: %s again, because the outcome of the first write request was unknown. "+
-			"A paused node may apply that request late, over newer values; in that case, import the file again\n",
-			imp.name, formatLineCountWithVerb(n, "was written", "were written"))
-	}
 	switch {
 	case imp.skipped > 0 && len(imp.effects) == 0:
 		return fmt.Errorf("no line of %s could be imported; %s", imp.name, imp.explainWhyNoLineWasImported())

@@ -5,44 +5,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
-const (
-	importUploadRate = 10 << 10 // bytes per second; the time to send a value at this rate is added to --timeout
-	importRetryDelay = 250 * time.Millisecond
-)
+const importUploadRate = 10 << 10 // bytes per second; the time to send a value at this rate is added to --timeout
 
 // importClient writes the entries of an import to the cluster. It is safe for concurrent use.
 type importClient struct {
-	store    *client.Store
-	web      *http.Client
-	url      string
-	timeout  time.Duration
-	repeated atomic.Uint64 // entries that were written again after an unknown outcome
+	store   *client.Store
+	web     *http.Client
+	url     string
+	timeout time.Duration
 }
 
-// newImportClient returns a client for the cluster of the node at url. It prints warnings to stderr.
-func newImportClient(
-	web *http.Client, url string, consistency client.Consistency, timeout time.Duration, stderr io.Writer,
-) (*importClient, error) {
-	var warned sync.Once
+// newImportClient returns a client for the cluster of the node at url.
+func newImportClient(web *http.Client, url string, consistency client.Consistency, timeout time.Duration) (*importClient, error) {
 	store, err := client.New(client.Config{
 		Nodes:       []string{url},
 		Transport:   web.Transport,
 		Patience:    max(timeout, 24*time.Hour), // write sets the deadline of each call
 		Consistency: consistency,
-		OnFallback: func(key string) {
-			warned.Do(func() { warnOfPlainWrite(stderr, fmt.Sprintf("%.100q, and possibly further keys,", key)) })
-		},
 	})
 	if err != nil {
 		return nil, usageError{err}
@@ -67,32 +54,17 @@ func (w *importClient) write(ctx context.Context, e httpnode.Entry, mode importM
 	upload := time.Duration(len(e.Value)) * time.Second / importUploadRate
 	ctx, cancel := context.WithTimeout(ctx, w.timeout+upload)
 	defer cancel()
-	// The option Repeatable would retry too, but would not reveal that an entry may have been applied twice.
-	for wasUnknown := false; ; {
-		effect, err := mode.apply(ctx, w.store, &e)
-		switch {
-		case err == nil:
-			if wasUnknown && !mode.skipExisting {
-				w.repeated.Add(1)
-			}
-			return effect, nil
-		case errors.Is(err, client.Unknown):
-			wasUnknown = true
-		case !errors.Is(err, client.TookEffect):
-			return effectNone, w.explain(err)
-		}
-		select {
-		case <-ctx.Done():
-			return effectNone, err
-		case <-time.After(importRetryDelay):
-		}
+	effect, err := mode.apply(ctx, w.store, &e)
+	if err != nil {
+		return effectNone, w.explain(err)
 	}
+	return effect, nil
 }
 
 // accessDeniedError means that the client's credentials were rejected, so every other request would fail too.
 type accessDeniedError struct{ error }
 
-// explain converts the client's error for a write that was not applied.
+// explain converts the client's error for a rejected write.
 func (w *importClient) explain(err error) error {
 	failure, ok := errors.AsType[*client.Error](err)
 	if !ok || failure.Code != client.Invalid && failure.Code != client.Denied {

@@ -22,25 +22,22 @@ func TestImportAndExportWithoutQuorum(t *testing.T) {
 	input := func(prefix string) string {
 		return file(t, "input", `{"key":"`+prefix+`/a","value":1}`+"\n"+`{"key":"`+prefix+`/b","value":2,"ttl":600}`)
 	}
-	if _, stderr := command(t, exitOK, "import", c.url(0), input("before"), "--consistency=strong"); stderr != "" {
+	if _, stderr := command(t, exitOK, "import", c.url(0), input("before")); stderr != "" {
 		t.Errorf("with a quorum, import printed %q", stderr)
 	}
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
 	c.until(t, 0, "/readyz", func(r api.Response) bool { return r.Members["warning"] != nil })
 
-	code, _, stderr := execute(t.Context(), []string{"CONSISTENCY=strong"}, "import", c.url(0), input("strong"), "--timeout=2s")
-	if code != exitFailed || !strings.Contains(stderr, "resume with --from-line 1") {
+	code, _, stderr := execute(t.Context(), nil, "import", c.url(0), input("strong"), "--timeout=2s")
+	if code != exitFailed || !strings.Contains(stderr, "use --consistency available") || !strings.Contains(stderr, "resume with --from-line 1") {
 		t.Errorf("strong: exit code %d, %s", code, stderr)
-	}
-	if _, stderr := command(t, exitOK, "import", c.url(0), input("default")); strings.Count(stderr, "got a plain write") != 1 {
-		t.Errorf("default: want one warning, got %q", stderr)
 	}
 	if _, stderr := command(t, exitOK, "import", c.url(0), input("available"), "--consistency=available"); stderr != "" {
 		t.Errorf("available: import printed %q", stderr)
 	}
-	stdout, stderr := command(t, exitOK, "export", c.url(0))
-	if strings.Contains(stdout, "strong/") || strings.Count(stdout, "default/")+strings.Count(stdout, "available/") != 4 {
+	stdout, stderr := command(t, exitOK, "export", c.url(0), "--consistency=available")
+	if strings.Contains(stdout, "strong/") || strings.Count(stdout, "available/") != 2 {
 		t.Errorf("the cluster has these keys:\n%s", stdout)
 	}
 	if !strings.Contains(stderr, "acknowledged writes may be missing") {
@@ -57,14 +54,14 @@ func TestStrongExportRejectsStaleSnapshot(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	command(t, exitOK, "export", server.URL, "--consistency=default")
+	command(t, exitOK, "export", server.URL, "--consistency=available")
 
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	printed := ""
 	output := outputFunc(func(text string) { printed += text; stop() }) // do not wait for the retries
-	code := run(ctx, []string{"export", server.URL, "--consistency=strong"}, environment{getenv: func(string) string { return "" }, stdout: output, stderr: output})
-	if code != exitFailed || !strings.Contains(printed, "shard 1 has no quorum; pass --consistency default") {
+	code := run(ctx, []string{"export", server.URL}, environment{getenv: func(string) string { return "" }, stdout: output, stderr: output})
+	if code != exitFailed || !strings.Contains(printed, "shard 1 has no quorum; pass --consistency available") {
 		t.Errorf("exit code %d, %s", code, printed)
 	}
 }

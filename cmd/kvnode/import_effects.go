@@ -31,7 +31,7 @@ const (
 
 func hasExpired(e *httpnode.Entry) bool { return !e.Expires.IsZero() && time.Until(e.Expires) <= 0 }
 
-// apply makes one attempt to import or preview an entry.
+// apply imports or previews an entry.
 func (m importMode) apply(ctx context.Context, store *client.Store, e *httpnode.Entry) (importEffect, error) {
 	switch {
 	case m.skipExisting && hasExpired(e):

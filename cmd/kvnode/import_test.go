@@ -26,6 +26,7 @@ func importToMock(t *testing.T, text string, from int, statuses ...int) (code in
 		mu.Lock()
 		defer mu.Unlock()
 		if r.Method == http.MethodGet { // the client's discovery
+			fmt.Fprint(w, `{"cluster":"c","repeat-window-seconds":300}`)
 			return
 		}
 		if len(statuses) > 0 {
@@ -127,7 +128,7 @@ func TestImportRetriesProxyErrors(t *testing.T) {
 		t.Run(fmt.Sprint(status), func(t *testing.T) {
 			t.Parallel()
 			code, keys, stderr := importToMock(t, `{"key":"a","value":1}`, 1, status)
-			if (code == exitOK) != retried || (keys == "a") != retried || strings.Contains(stderr, "written again") != (status >= 500) {
+			if (code == exitOK) != retried || (keys == "a") != retried {
 				t.Errorf("exit code %d, keys %q, %s", code, keys, stderr)
 			}
 		})

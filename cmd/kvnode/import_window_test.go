@@ -51,14 +51,14 @@ func TestImportAdaptsToTheRoundTrip(t *testing.T) {
 		time        time.Duration
 		requests    int
 	}{
-		"distant":            {&distantNode{roundTrip: 150 * time.Millisecond}, client.Default, 10 * time.Second, mostImportRequests}, // 38 s with 16 requests
+		"distant":            {&distantNode{roundTrip: 150 * time.Millisecond}, client.Strong, 10 * time.Second, mostImportRequests}, // 38 s with 16 requests
 		"busy":               {&distantNode{roundTrip: 150 * time.Millisecond, perRequest: 10 * time.Millisecond}, client.Available, 45 * time.Second, 80},
-		"busy with commands": {&distantNode{roundTrip: 150 * time.Millisecond, perRequest: 10 * time.Millisecond}, client.Default, 45 * time.Second, 100},
-		"nearby":             {&distantNode{roundTrip: time.Millisecond}, client.Default, time.Second, leastImportCommands},
-		"plain":              {&distantNode{roundTrip: time.Millisecond}, client.Available, time.Second, leastImportRequests},
+		"busy with commands": {&distantNode{roundTrip: 150 * time.Millisecond, perRequest: 10 * time.Millisecond}, client.Strong, 45 * time.Second, 100},
+		"nearby":             {&distantNode{roundTrip: time.Millisecond}, client.Strong, time.Second, leastImportCommands},
+		"causal":             {&distantNode{roundTrip: time.Millisecond}, client.Available, time.Second, leastImportRequests},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			writer, err := newImportClient(&http.Client{Transport: test.node}, "http://node", test.consistency, time.Minute, io.Discard)
+			writer, err := newImportClient(&http.Client{Transport: test.node}, "http://node", test.consistency, time.Minute)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -37,7 +37,7 @@ var fallbackEndpoints = setting{flag: endpointsFlag, usage: "comma-separated `AD
 // consistencySetting is the setting --consistency of the commands that read or write keys.
 var consistencySetting = setting{
 	flag:  consistencyFlag,
-	usage: "`SETTING`: strong always needs a quorum, default uses one for writes if it can, available avoids it",
+	usage: "`SETTING`: strong needs a quorum; available is causal, and needs one replica (default: strong)",
 }
 
 // slowEndpointWait is how long a command waits for the other endpoints once one has responded.
@@ -54,7 +54,6 @@ type keyClient struct {
 	timeout     time.Duration
 	noSession   bool
 	consistency client.Consistency // "" if it is not set
-	fellBack    bool               // a write has been reported as plain
 
 	store   *client.Store
 	web     *http.Client
@@ -130,7 +129,6 @@ func (k *keyClient) connect(ctx context.Context, settings settingSource) (state 
 		Transport:   web.Transport,
 		Patience:    k.timeout,
 		Consistency: k.consistency,
-		OnFallback:  k.warnOfFallback,
 	})
 	return state, err
 }
@@ -143,24 +141,11 @@ func (s settingSource) consistency(stderr io.Writer) (client.Consistency, error)
 		return c, nil
 	}
 	if s.hasFlagValue(consistencyFlag) {
-		return "", usagef("%s must be strong, default or available, got %.100q", name, text)
+		return "", usagef("%s must be strong or available, got %.100q", name, text)
 	}
 	// Other programs use a variable of the same name.
-	fmt.Fprintf(stderr, "warning: ignoring %s, because %.100q is not strong, default or available\n", name, text)
+	fmt.Fprintf(stderr, "warning: ignoring %s, because %.100q is not strong or available\n", name, text)
 	return "", nil
-}
-
-// warnOfFallback reports the first write that was plain for lack of a quorum.
-func (k *keyClient) warnOfFallback(key string) {
-	if !k.fellBack {
-		k.fellBack = true
-		warnOfPlainWrite(k.env.stderr, fmt.Sprintf("%.100q", key))
-	}
-}
-
-func warnOfPlainWrite(stderr io.Writer, keys string) {
-	fmt.Fprintf(stderr, "warning: no reachable node has a quorum, so %s got a plain write, which a concurrent write can undo, "+
-		"as can the loss of one disk; use --consistency strong to fail instead\n", keys)
 }
 
 func endpointURLs(settings settingSource) (nc *nodeClient, urls []string, err error) {

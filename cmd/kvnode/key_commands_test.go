@@ -18,6 +18,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
+	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -74,7 +75,7 @@ func TestKeyCommands(t *testing.T) {
 		{"put|k|1|--if-match=", exitUsage, "must not be empty"},
 		{"put|k|1|--if-exists|--if-value=1", exitUsage, "at most one of"},
 		{"delete|k|--prefix|--if-exists", exitUsage, "cannot be used with a condition"},
-		{"get|k|--consistency=l", exitUsage, "--consistency must be strong, default or available"},
+		{"get|k|--consistency=l", exitUsage, "--consistency must be strong or available"},
 
 		{"add|n/1", exitOK, "1\n"},
 		{"add|n/1|--json|--|-3", exitOK, `{"key":"n/1","value":-2}` + "\n"},
@@ -231,16 +232,24 @@ func TestConsistencyFlag(t *testing.T) {
 	}
 	c.Partition(c.Nodes[0])
 	check(exitOK, "put k 1", "OK\n", "")
-	check(exitOK, "get k --consistency strong", "k\n1\n", "")
+	check(exitOK, "get k", "k\n1\n", "")
+	c.Heal()
+	check(exitOK, "put guarded 1 --if-absent", "OK\n", "")
+	poll.Until(t, "the guard to reach the first node", func() bool {
+		exists, _ := c.Nodes[0].Client().Get(client.WithConsistency(t.Context(), client.Available), "guarded", nil)
+		return exists
+	})
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
-	check(exitOK, "put p/1 3", "OK\n", "got a plain write")
-	check(exitOK, "put p/2 3 --consistency available", "OK\n", "")
-	check(exitOK, "add p/3", "1\n", "got a plain write")
-	check(exitFailed, "put p/1 4 --consistency strong --timeout 1s", "", "more than half")
-	check(exitFailed, "get p/1 --consistency strong --timeout 1s", "", "more than half")
-	check(exitOK, "get p/1", "p/1\n3\n", "")
-	check(exitOK, "delete p/ --prefix", "3\n", "got a plain write")
+	const advice = "; for a causal call, which needs no quorum, use --consistency available"
+	check(exitFailed, "get k --timeout 4s", "", advice)
+	check(exitFailed, "put p/1 4 --timeout 1s", "", advice)
+	check(exitFailed, "add p/2 --consistency default --timeout 1s", "", advice)
+	check(exitFailed, "put guarded 2 --consistency available --timeout 1s", "", "the key takes only commands")
+	check(exitOK, "put p/1 3 --consistency available", "OK\n", "")
+	check(exitOK, "add p/2 --consistency available", "1\n", "")
+	check(exitOK, "get p/1 --consistency available", "p/1\n3\n", "")
+	check(exitOK, "delete p/ --prefix --consistency available", "2\n", "")
 }
 
 // TestSavedSession writes concurrently to an isolated node and to another cluster. Each session must include

@@ -40,8 +40,7 @@ func newLockCommand(env environment) *cobra.Command {
 		Use:   "lock KEY -- COMMAND [ARGUMENT...]",
 		Short: "Run a command while holding a lease",
 		Long: `lock waits for the lease at KEY, runs COMMAND, and releases the lease. It renews the lease in the meantime, and
-forwards signals. COMMAND gets the lease's fencing token in FENCING_TOKEN. Unless a consistency is set, it also gets
-CONSISTENCY=strong, so that its own kvnode commands see what earlier holders have committed.
+forwards signals. COMMAND gets the lease's fencing token in FENCING_TOKEN, and the setting --consistency in CONSISTENCY.
 
 If the lease is lost, COMMAND and all processes that it has started get SIGTERM, and SIGKILL after --kill-after. The
 next holder may already be running by then, so other systems should reject a fencing token below the highest that they

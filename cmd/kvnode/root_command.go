@@ -101,11 +101,12 @@ func exactArgs(count int, usage string) cobra.PositionalArgs {
 	}
 }
 
-// userFacingErrorText returns the text of err without package prefixes, which mean nothing to a user.
+// userFacingErrorText returns the text of err without package prefixes and Go names, which mean nothing to a user.
 func userFacingErrorText(err error) string {
 	text := err.Error()
 	for _, prefix := range []string{"httpnode: ", "disk: ", "core: ", "client: "} {
 		text = strings.TrimPrefix(text, prefix)
 	}
+	text = strings.ReplaceAll(text, "use client.Available", "use --consistency available")
 	return strings.ReplaceAll(text, ": backup: ", ": ") // this prefix follows a file name
 }

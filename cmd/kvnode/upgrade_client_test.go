@@ -11,14 +11,11 @@ import (
 	"github.com/sequitur-kv/sequitur/client"
 )
 
-// startDefaultClient starts a Go client with default settings, which chooses its nodes itself. No call may fail or fall
-// back to a plain write, and each must be applied once.
+// startDefaultClient starts a Go client with default settings, which chooses its nodes itself. No call may fail, and
+// each must be applied once.
 func (l *upgradeLoad) startDefaultClient() {
 	l.t.Helper()
-	store, err := client.New(client.Config{
-		Nodes: l.Addresses, Patience: time.Minute,
-		OnFallback: func(key string) { l.t.Errorf("the write of %s found no quorum", key) },
-	})
+	store, err := client.New(client.Config{Nodes: l.Addresses, Patience: time.Minute})
 	if err != nil {
 		l.t.Fatal(err)
 	}

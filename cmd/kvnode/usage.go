@@ -31,7 +31,7 @@ type usageReport struct {
 	Largest  []keyUsage    `json:"largest-keys"`
 
 	LimitedTo []keylist.Key `json:"limited-to,omitempty"` // the readable prefixes, unless the client may read all keys
-	Partial   bool          `json:"partial"`              // the replicas may lack writes for which they had no room
+	Partial   bool          `json:"partial"`              // a page was torn, or its replicas may lack writes
 }
 
 type prefixUsage struct {
@@ -190,7 +190,7 @@ func (r *usageReport) print(to io.Writer) error {
 		fmt.Fprintf(text, "\nonly the prefixes that this client may read are counted: %q\n", r.LimitedTo)
 	}
 	if r.Partial {
-		text.WriteString("\nwrites for which a replica had no room may not be counted\n")
+		text.WriteString("\nrecent writes, or those for which a replica had no room, may not be counted\n")
 	}
 	_, err := io.WriteString(to, text.String())
 	return err

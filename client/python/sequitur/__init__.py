@@ -5,9 +5,9 @@
         print(store.get("greeting"))
 
 Each call observes everything that its session has written or read before. The client discovers the
-other nodes from the given ones, and fails over between them. It retries a write with the same
-idempotency key, so the cluster applies the write exactly once. The exception is a plain put or delete,
-which can be applied twice; Store describes when a write is plain.
+other nodes from the given ones, and fails over between them. By default calls are strong: reads are
+linearizable, and a write is retried with the same idempotency key, so the cluster applies it exactly once.
+Store describes the alternative, which needs no quorum.
 
 Reading order:
 
@@ -28,8 +28,7 @@ Reading order:
     _call.py         retries and failover
     _policy.py       choosing nodes, abandoning requests and bounding retries, without IO
     _router.py       the clock and the waiting for that policy
-    _attempt.py      which attempts of a write are commands
-    _idempotency.py  whether a write may have been applied, and when retries stop
+    _idempotency.py  the attempts of a write, whether it may have been applied, and when retries stop
     _streams.py      generated idempotency keys
     _deadlines.py    their deadlines, in the time of the cluster
     _release.py      releasing their records
@@ -37,7 +36,6 @@ Reading order:
     _upload.py       the extra time that a large value needs on a slow link
     _nodes.py        discovery and probes
     _identity.py     which cluster the client belongs to, and when it follows a new one
-    _regions.py      which shards span several regions
     _http.py         a single HTTP request; the connection pool
     _watch.py        Watch: the event stream, and failover
     _watch_scope.py  its prefix or keys, and their positions

@@ -108,18 +108,17 @@ class AsyncStore:
     """Store for asyncio, with the same arguments and methods.
 
     Canceling a task ends its call: the connection is closed, and nothing is retried. A write that was
-    already sent may still be applied within a few seconds. on_fallback runs on the event loop, and
-    may be async.
+    already sent may still be applied within a few seconds.
     """
 
     def __init__(
         self, nodes: str | Iterable[str], *, secret: str = "", tls: ssl.SSLContext | None = None,
         timeout: float = 30.0, discover: bool = True, zone: str = "", region: str = "",
-        consistency: Consistency = "default", on_fallback: Callable[[str], object] | None = None,
+        consistency: Consistency = "strong",
     ) -> None:
         self._store = Store(
             nodes, secret=secret, tls=tls, timeout=timeout, discover=discover, zone=zone, region=region,
-            consistency=consistency, on_fallback=_on_loop(on_fallback) if on_fallback else None,
+            consistency=consistency,
         )
         self._pool = ProcessLocal(functools.partial(futures.ThreadPoolExecutor, MAX_THREADS, "sequitur"))
 

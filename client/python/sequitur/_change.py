@@ -91,9 +91,8 @@ def transaction(
     (key, *other_keys), fields = [change.key for change in changes], [fields_of(change) for change in changes]
     return Request(
         "POST", LIST_PATH, key, encode(key, {"changes": fields}), {"Prefer": "revisions"}, replicas, id,
-        _needs_quorum(fields), quorum,
+        needs_quorum=quorum or isinstance(id, str) or _needs_quorum(fields), other_keys=tuple(other_keys),
         counters=tuple(change.key for change in changes if change.add is not None),
-        other_keys=tuple(other_keys), merges=any(change.keys() & {"add", "insert", "remove"} for change in fields),
     )
 
 
@@ -137,7 +136,7 @@ def _revision_of(change: Change) -> str | None:
 
 
 def _needs_quorum(changes: list[dict[str, Any]]) -> bool:
-    """Return whether a transaction needs a quorum even without an idempotency key."""
+    """Return whether a transaction is a command with every setting."""
     free = [{"key", "value", "ttl", "delete"}, {"key", "add", "insert", "remove"} if len(changes) == 1 else set()]
     return any(len(change) == 1 or not any(names.issuperset(change) for names in free) for change in changes)
 

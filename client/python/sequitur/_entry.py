@@ -29,8 +29,8 @@ class Page:
     """A page of a listing."""
 
     entries: list[Entry]
-    torn: bool
-    """If true, the page may show part of a transaction, or a value without the writes that it depends on."""
+    torn: bool = False
+    """Always false, because the client retries a torn page."""
 
 
 def key_of(listed: str | dict[str, str]) -> str:
@@ -44,7 +44,7 @@ def entry_of(key: str, fields: dict[str, Any], tag: str = "") -> Entry:
 
 
 def page_of(fields: dict[str, Any]) -> Page:
-    return Page([entry_of(key_of(entry["key"]), entry) for entry in fields["entries"]], fields.get("torn", False))
+    return Page([entry_of(key_of(entry["key"]), entry) for entry in fields["entries"]])
 
 
 def expiry_of(fields: dict[str, Any]) -> datetime | None:

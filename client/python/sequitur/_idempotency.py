@@ -1,4 +1,4 @@
-"""Idempotent retries: whether a write may have been applied, and when retries stop."""
+"""The attempts of a write: their parameters, whether it may have been applied, and when retries stop."""
 
 from __future__ import annotations
 
@@ -7,14 +7,12 @@ import time
 from datetime import datetime, timezone
 from urllib.parse import urlencode
 
-from ._attempt import Attempt, WritePlan
-from ._change import NO_TAG
 from ._deadlines import ATTEMPT_LIFETIME, DEADLINE_HEADER, record_lifetime
 from ._identity import CLUSTER_HEADER
 from ._nodes import Node, Nodes
 from ._request import Reply, Request
 from ._slot import slot_of
-from ._streams import Stream
+from ._streams import GENERATED_PREFIX, GENERATED_WINDOW, Stream
 
 ID_REUSED = 422
 MAX_WRITE_DELAY = 2.0  # a write that is in transit for more seconds must not be applied
@@ -24,8 +22,7 @@ QUORUM_LOSS_TIMEOUT = 10.0  # retries stop after the quorum has been missing for
 
 class RetryState:
     def __init__(self, nodes: Nodes, request: Request, timeout: float) -> None:
-        self.plan = WritePlan(nodes, request)
-        self.last = Attempt({})
+        self.window = 0.0  # how long the cluster keeps the last attempt's idempotency key; 0 if it had none
         self.maybe_applied = False  # an earlier attempt may have been applied
         self._deadline = math.inf  # by the monotonic clock
         self._wall_deadline = math.inf  # the same by the wall clock, which also runs while the machine is suspended
@@ -40,7 +37,6 @@ class RetryState:
         self._sent = 0.0  # when the last attempt was sent
         self._wall_sent = 0.0
         self._in_flight = False  # the last attempt has no result yet
-        self._fallback_applied = False  # a fallback attempt was or may have been applied
         self._no_quorum_since = math.inf  # since when every round of retries has found no quorum
         self._missed_quorum = False  # the current round has found none
 
@@ -55,11 +51,6 @@ class RetryState:
         return self._id if self.maybe_applied or self._in_flight else ""
 
     @property
-    def degraded(self) -> bool:
-        """Whether any attempt was or may have been applied as a plain write, because a command was impossible."""
-        return self._fallback_applied or self._in_flight and self.last.fallback
-
-    @property
     def cluster_was_replaced(self) -> bool:
         """Whether the client has left the cluster that may have applied the write. No other knows the outcome."""
         return self.maybe_applied and self._cluster not in ("", self._nodes.identity.cluster)
@@ -72,33 +63,39 @@ class RetryState:
     def skip_reason(self, node: Node) -> str:
         """Return why the write must not be sent to node, or "" if it may be."""
         id_required = self.maybe_applied or isinstance(self._request.id, str)  # the cluster may already know it
-        if id_required and not (self._id and node.window or self.plan.probing):
+        if id_required and not (self._id and node.window):
             return "the node reports no idempotency window; check that /sequitur/nodes is reachable"
         return ""
 
     def attempt(self, node: Node, timeout: float) -> tuple[str, dict[str, str]]:
         """Return the path and the extra headers of the next attempt."""
-        if self._request.id is True and self.plan.has_id and not self._stream:
+        if self._request.id is True and self._request.uses_quorum and not self._stream:
             self._take_stream()
-        self.last = self.plan.choose(node, self._id, self.maybe_applied)
+        self.window = (node.window or 0) if self._id else 0
+        if self._id.startswith(GENERATED_PREFIX):
+            self.window = min(self.window, GENERATED_WINDOW)
         self._sent, self._in_flight = time.monotonic(), True
         self._wall_sent = time.time()
         self.upload = self._nodes.uploads.allowance(self._size, timeout - 1 - MAX_WRITE_DELAY - SETTLE_TIME)
-        query = dict(self.last.query)
+        query = self._query()
         if node.clock_offset is not None:
             late = datetime.fromtimestamp(self._latest_arrival + node.clock_offset, timezone.utc)
             query["until"] = f"{late:%Y-%m-%dT%H:%M:%S.%fZ}"
-        headers = {"Idempotency-Key": self._id} if self.last.window else {}
-        if self.last.window and self._stream and self._stream.end:
+        headers = {"Idempotency-Key": self._id} if self.window else {}
+        if self.window and self._stream and self._stream.end:
             deadline = self._nodes.clock.next_deadline(self._stream, self._attempt_lifetime + self.upload)
             headers[DEADLINE_HEADER] = str(deadline)
-        if self.last.probe:
-            headers["If-Match"] = NO_TAG
         if not (self.maybe_applied and self._cluster):
             self._cluster = self._nodes.identity.cluster
         if self._cluster:
             headers[CLUSTER_HEADER] = self._cluster
         return f"{self._request.path}?{urlencode(query)}", headers
+
+    def _query(self) -> dict[str, str]:
+        query = {"w": self._request.replicas} if self._request.replicas else {}
+        if self._request.uses_quorum:
+            return {**query, "quorum": "true"}
+        return {**query, "quorum": "false"} if query else {"w": "1"}  # any other w would make a POST a command
 
     def _take_stream(self) -> None:
         now = self._nodes.clock.now()
@@ -122,8 +119,6 @@ class RetryState:
         if reply.late_at and self._stream:
             self._handle_late_attempt(reply)
         self._in_flight = reply.code == "unknown"
-        applied = reply.succeeded or reply.code in ("took-effect", "unknown")
-        self._fallback_applied |= applied and self.last.fallback and not reply.fields.get("committed")
         self._nodes.uploads.record(self._size, time.monotonic() - self._sent, succeeded=not reply.code)
 
     def is_overtaken(self, reply: Reply) -> bool:
@@ -153,14 +148,10 @@ class RetryState:
         """Record an attempt that ended as unavailable or unknown."""
         now = time.monotonic()
         if reply.code == "unknown":
-            self.plan.record_unknown(self.last, reply)
-            if self.last.probe:
-                return
-            arrived = reply.fields and not self.last.single_replica
-            self.settled_at = max(self.settled_at, max(now, 0 if arrived else self._latest_arrival) + SETTLE_TIME)
-            if not self.plan.probing:  # the other half of the window allows for a retry that waits in the cluster
-                self._deadline = min(self._deadline, self._sent + self.last.window / 2)
-                self._wall_deadline = min(self._wall_deadline, self._wall_sent + self.last.window / 2)
+            self.settled_at = max(self.settled_at, max(now, 0 if reply.fields else self._latest_arrival) + SETTLE_TIME)
+            # Without a key, this rules out any retry. The rest of the window allows for one that waits in the cluster.
+            self._deadline = min(self._deadline, self._sent + self.window / 2)
+            self._wall_deadline = min(self._wall_deadline, self._wall_sent + self.window / 2)
             self.maybe_applied = True
         elif self.maybe_applied and reply.needs == "quorum":
             self._missed_quorum = True

@@ -56,7 +56,6 @@ class Lease:
         except BaseException:
             self._abandon()
             raise
-        store._session.add_lease(self.ended)
 
     def release(self, changes: Iterable[Change] = ()) -> None:
         """End the lease and delete its key, unless another client holds it now. Thread-safe.

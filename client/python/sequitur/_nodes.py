@@ -21,7 +21,6 @@ from ._fork import ProcessLocal
 from ._http import CONNECT_TIMEOUT, NETWORK_ERRORS, NotSent, Transport, WaitCheck, until
 from ._identity import CLUSTER_HEADER, FOREIGN_RESPONSE, OTHER_CLUSTER, Identity, Report, is_foreign_token
 from ._policy import PROBE_TIME, RESPONSIVE, Endpoint, Policy, ProbeResult, Wait
-from ._regions import Regions
 from ._streams import Streams
 from ._token import TOKEN_HEADER
 from ._upload import UploadTimer
@@ -32,7 +31,7 @@ GATEWAY_ERRORS = (502, 504)  # from a proxy that got no response from the node
 CONFIG_RETRY_INTERVAL = 1.0  # seconds between discoveries while the configured nodes are unusable
 DISCOVERY_TIMEOUT = 2.0  # for the status request to one node
 DISCOVERY_STALE = 5.0  # a node that was unreachable this long ago may be back
-REDISCOVERY_WAIT = 0.25  # how long a fallback waits for the discovery that finds out
+REDISCOVERY_WAIT = 0.25  # how long a watch waits for the discovery that finds out
 SLOW_CONNECT_TIMEOUT = 8.0  # replaces CONNECT_TIMEOUT while no node is responsive
 MAX_CALLS = 256  # in flight; thousands of connections would make a busy node fail its probes
 MAX_CACHED_KEYS = 10_000  # the number of keys whose shard is cached
@@ -86,9 +85,9 @@ class Nodes:
         self.policy = policy
         self.threads = ProcessLocal(lambda: Threads(policy))
         self.cluster_prefix = ""  # the common prefix of the cluster's tokens, once known
+        self.multi_region = False  # the replicas of every shard span regions
         self._discover, self._zone, self._region = discover, zone, region
         self._owners: dict[str, str] = {}
-        self._regions = Regions()
         self._last_discovery = -math.inf
         self._config_error = ""
         self.identity = Identity([node.base for node in self.policy.endpoints])
@@ -110,10 +109,6 @@ class Nodes:
 
     def shard_of(self, key: str) -> str:
         return self._owners.get(key, "")
-
-    def is_multi_region(self, keys: Iterable[str]) -> bool:
-        """Report whether one of keys is known to have replicas in several regions."""
-        return any(self._regions.spans_several(self._owners.get(key, "")) for key in keys)
 
     def record_shard(self, key: str, shard: str) -> None:
         if len(self._owners) >= MAX_CACHED_KEYS:
@@ -195,7 +190,8 @@ class Nodes:
             raise NotSent("its status has no min-release; upgrade it to release 0.7.0 or later")
         if status.get("cluster"):
             self.clock.update(response.getheader(TIME_HEADER, ""))
-            self._regions.record(status)
+            if shards := {member.get("shard-id") for member in status.get("nodes", ())} - {"", None}:
+                self.multi_region = shards.issubset(status.get("multi-region-shards") or ())
         if report.address:
             node.indirect = node.base.partition("://")[2] != report.address
         if "address" in status or node.window is None and response.status < 500:

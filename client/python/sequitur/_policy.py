@@ -15,13 +15,10 @@ MIN_BACKOFF, MAX_BACKOFF = 0.05, 1.0  # bounds of the pause between two rounds
 PROBE_TIME = 1.0  # the timeout of a probe, the least time between two, and the wait before a request causes any
 FAILURE_PENALTY = 2.0  # how long other endpoints are preferred after a failure
 NO_QUORUM_PENALTY = 5.0  # how long a report of a missing quorum holds
-MAX_REFUSALS = 12  # how often an indirect endpoint must refuse a call before it counts as having no quorum
-MIN_REFUSALS = 3  # the same for NO_QUORUM_PENALTY after that
-REFUSAL_AGE = 1.0  # an older refusal does not count in a new round
+MAX_FRESHER_ATTEMPTS = 12  # how often a watch tries an indirect endpoint, where each connection may reach another node
 NEAR_MARGIN, LEADER_MARGIN = 0.001, 0.01  # how much slower than twice the nearest an endpoint may be, and count as near
 MAX_SILENCE = 30.0  # after this time a request leaves a hung node, even if no other responds
 PROBED_OTHERS = 2  # how many alternatives a waiting request probes
-DETOUR_WAIT = 0.5  # how long after a first refusal calls wait for the probes of other replicas
 RETRY_BURST, RETRY_RATE = 256, 50  # the size of the retry budget, and what it regains in a second
 
 RESPONSIVE, SILENT, DOWN = range(3)  # a silent endpoint may be merely slow
@@ -48,8 +45,6 @@ class Endpoint:
         self.lagging = False
         self.failed_at = -math.inf
         self.no_quorum_at: dict[str, float] = {}  # its last report, by shard or ""
-        self.no_quorum_since = -math.inf  # the first of its current reports
-        self.searched_at = -math.inf  # when it last refused one call MAX_REFUSALS times
         self.probing = False
         self.probe_began = -math.inf
         self.probe_ended = -math.inf
@@ -61,8 +56,6 @@ class Endpoint:
         self.latency = math.inf
 
     def probed(self, now: float, result: ProbeResult) -> None:
-        if result == "isolated" and not self.lacks_quorum(now, ""):
-            self.no_quorum_since = now
         self.probing = False
         self.probe_ended = now
         self.probe = result
@@ -85,41 +78,18 @@ class Route:
     """The state of one call, which tries each endpoint once in a round. The caller keeps the first group current."""
 
     shard: str = ""  # of the first key
-    several_keys: bool = False  # other shards may be involved too
-    goal: Goal = "any"  # fresher: a read has a result from a node without a quorum
-    may_fall_back: bool = False
-    first: Endpoint | None = None  # it comes first while it is responsive
+    goal: Goal = "any"  # fresher: a watch is at a node without a quorum, and tries only endpoints that may have one
 
     tried: list[Endpoint] = field(default_factory=list)
-    rejected: list[Endpoint] = field(default_factory=list)
-    refused: list[tuple[Endpoint, float]] = field(default_factory=list)
     last_backoff: float = 0
-
-    def refusals(self, e: Endpoint) -> int:
-        return sum(by is e for by, _ in self.refused)
 
     def backoff(self) -> float:
         """Return the next pause. After it, the call needs Policy.take_retry for a new round, or else pauses again."""
         self.last_backoff = min(max(MIN_BACKOFF, 2 * self.last_backoff), MAX_BACKOFF)
         return self.last_backoff
 
-    def new_round(self, now: float) -> None:
+    def new_round(self) -> None:
         self.tried = []
-        self.rejected = []
-        # The refusals of an indirect endpoint add up while they continue, because other failures may interrupt them.
-        continuing = {by for by, at in self.refused if by.indirect and now - at < NO_QUORUM_PENALTY}
-        self.refused = [(by, at) for by, at in self.refused if by in continuing or now - at < REFUSAL_AGE]
-
-    def fall_back(self) -> None:
-        """Start a round that needs no quorum. A later search for one starts from the beginning."""
-        self.new_round(math.inf)
-
-    def is_ruled_out(self, now: float, e: Endpoint) -> bool:
-        """Report whether e has refused the call often enough to show that it leads to no quorum."""
-        searched = now - e.searched_at < NO_QUORUM_PENALTY
-        if not e.indirect or searched and self.goal == "fresher":
-            return self.refusals(e) > 0
-        return self.refusals(e) >= (MIN_REFUSALS if searched else MAX_REFUSALS)
 
 
 @dataclass
@@ -129,8 +99,7 @@ class Wait(Generic[E]):
     at: E
     since: float  # when it should have arrived
     patience: float = math.inf  # after this time it may leave even a node that passes its probes
-    keyed: bool = False  # it is a write with an idempotency key
-    plain: bool = False  # that write needs no quorum, so other nodes may not recognize its retry
+    keyed: bool = False  # it is a command with an idempotency key
     urgent: bool = False  # it renews a lease, so it needs no retry from the budget, and suspects its connection sooner
     missed_at: float = math.inf  # when its endpoint was last seen to miss a probe
 
@@ -170,14 +139,8 @@ class Policy(Generic[E]):
 
     def failed(self, now: float, route: Route, e: E, failure: Failure, took: float) -> None:
         if failure == "no-quorum":
-            if not e.lacks_quorum(now, ""):
-                e.no_quorum_since = now
             e.no_quorum_at[route.shard] = now
-            route.refused.append((e, now))
-            if route.refusals(e) == MAX_REFUSALS:
-                e.searched_at = now
         elif failure == "rejected":
-            route.rejected.append(e)
             e.failed_at = now
         elif failure == "unanswered":
             e.health = max(e.health, SILENT)
@@ -206,48 +169,18 @@ class Policy(Generic[E]):
 
     def next(self, now: float, route: Route) -> E | None:
         """Return the endpoint for the next attempt, or None at the end of the round."""
-        fresher = route.goal == "fresher"
-        if fresher or route.may_fall_back and route.refused:
-            replicas = self._reachable_replicas(route)
-            untried = [e for e in replicas if e not in route.tried]
-            if fresher:
-                untried = [e for e in untried if e.health == RESPONSIVE and not e.lacks_quorum(now, route.shard)]
-            refusing = [e for e in replicas if 0 < route.tried.count(e) <= route.refusals(e)]
-            eligible = untried or [e for e in refusing if not route.is_ruled_out(now, e)]
-            if eligible or fresher:
-                return self._best(now, route, eligible)
-        return self._best(now, route, [e for e in self.endpoints if e not in route.tried])
-
-    def search(self, now: float, route: Route) -> Literal["possible", "pending", "exhausted"]:
-        """Return the state of a call's search for a quorum. If it is pending, a probe in flight will decide."""
-        if not all(route.is_ruled_out(now, by) for by, _ in route.refused):
-            return "possible"  # another failure at an indirect endpoint concerns only one of its nodes
-        left = [e for e in self._reachable_replicas(route) if not route.is_ruled_out(now, e)]
-        # A busy node is worth waiting for, but not one that is starting or was deleted.
-        if not route.refused or any(e not in route.rejected or e.probe == "ready" and not e.probing for e in left):
-            return "possible"
-        return "pending" if any(e.probing for e in left) else "exhausted"
+        untried = [e for e in self.endpoints if e not in route.tried]
+        if route.goal != "fresher":
+            return self._best(now, route, untried)
+        promising = [e for e in untried if e.health == RESPONSIVE and not e.lacks_quorum(now, route.shard)]
+        balancers = [e for e in self.endpoints if e.indirect and e.health != DOWN]
+        repeatable = [e for e in balancers if 0 < route.tried.count(e) < MAX_FRESHER_ATTEMPTS]
+        return self._best(now, route, promising or repeatable)
 
     def due_probes(self, now: float) -> list[E]:
         """Return the endpoints that the caller must now probe. Call it at the start of a round, and after a failure."""
-        suspects = []
-        for e in self.endpoints:
-            if e.health == DOWN:  # it is left to the discovery
-                continue
-            if e.lacks_quorum(now, ""):
-                suspects += [e, *self._siblings(e)]
-            elif e.health == SILENT or e.has_failed(now):
-                suspects.append(e)
-        return _begin_probes(now, suspects)
-
-    def detour(self, now: float, route: Route, start: E) -> tuple[E | None, bool]:
-        """Return a replica that has shown a quorum if start has none, and whether a probe is worth waiting for."""
-        if not start.lacks_quorum(now, route.shard):
-            return None, False
-        siblings = self._siblings(start)
-        ready = [e for e in siblings if e.probe == "ready" and start.no_quorum_since - e.probe_ended < PROBE_TIME]
-        pending = not ready and any(e.probing for e in siblings) and now - start.no_quorum_since < DETOUR_WAIT
-        return self._best(now, route, ready), pending
+        suspects = [e for e in self.endpoints if e.health == SILENT or e.has_failed(now) or e.lacks_quorum(now, "")]
+        return _begin_probes(now, [e for e in suspects if e.health != DOWN])  # the others are left to the discovery
 
     def review(self, now: float, wait: Wait[E]) -> tuple[Failure | None, list[E]]:
         """Return the failure with which to abandon a waiting request, or else the endpoints to probe."""
@@ -268,7 +201,7 @@ class Policy(Generic[E]):
             wait.missed_at = now
 
         siblings = self._siblings(wait.at) if own in ("isolated", "unready") else []
-        isolated = wait.keyed and not wait.plain and any(result_of(e) == "ready" for e in siblings)
+        isolated = wait.keyed and any(result_of(e) == "ready" for e in siblings)
         stuck = own in RESPONSES and self._suspects_connection(now, wait)
         if (isolated or stuck or overdue and other_responds) and (wait.urgent or self.take_retry(now)):
             return "unanswered", []
@@ -291,7 +224,6 @@ class Policy(Generic[E]):
         leader = self._leader_of(route.shard) if route.goal == "leader" else None
         ranked = sorted(eligible, key=lambda e: (
             e.health,
-            e is not route.first,
             route.goal != "any" and e.lacks_quorum(now, route.shard),
             e.has_failed(now),
             e.lagging,
@@ -308,13 +240,6 @@ class Policy(Generic[E]):
         """Return the name of a shard's presumed leader. An unknown shard has one only if there is no other shard."""
         shards = {shard} if shard else {e.shard for e in self.endpoints if e.shard}
         return self._leaders.get(shards.pop()) if len(shards) == 1 else None
-
-    def _reachable_replicas(self, route: Route) -> list[E]:
-        """Return the reachable replicas of the call's shard or, if none is known, all reachable endpoints."""
-        reachable = [e for e in self.endpoints if e.health != DOWN]
-        if not route.shard or route.several_keys or all(e.shard != route.shard for e in reachable):
-            return reachable
-        return [e for e in reachable if e.shard in (route.shard, "")]  # an isolated node does not list the others
 
     def _siblings(self, of: E) -> list[E]:
         return [e for e in self.endpoints if e is not of and of.shard in ("", e.shard) and e.health != DOWN]

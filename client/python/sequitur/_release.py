@@ -31,7 +31,6 @@ def release_streams(nodes: Nodes) -> None:
 def _send(nodes: Nodes, headers: dict[str, str], body: bytes, give_up: float) -> None:
     """Try each node once, until one has accepted the release."""
     route = Router(nodes)
-    route.new_round(time.monotonic())
     while (node := route.next()) and (left := give_up - time.monotonic()) > 0:
         with suppress(*NETWORK_ERRORS):
             with nodes.send(node, "POST", RELEASE_PATH, headers, body, left, until(give_up)) as response:

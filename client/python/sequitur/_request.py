@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from http.client import HTTPResponse
 from typing import Any
 
-from ._consistency import Level
 from ._deadlines import TIME_HEADER
 from ._entry import Entry, entry_of, key_of
 from ._errors import BY_CODE, Error, Invalid, NotMet
@@ -23,16 +22,14 @@ class Request:
     headers: dict[str, str] = field(default_factory=dict)
     replicas: str | None = None
     id: str | bool = False  # the idempotency key; True: a random one
-    needs_quorum: bool = False  # even without an idempotency key
-    quorum: bool = False  # send quorum=true
+    needs_quorum: bool = False  # the caller's method needs one with every setting
     scope: str = ""  # if key is empty: a key or prefix that the request needs permission for
     long_poll: bool = False  # it waits for a lease, and writes nothing
     reads: bool = False  # it is a read, although it is a POST
     other_keys: tuple[str, ...] = ()  # the keys of a transaction after the first
     counters: tuple[str, ...] = ()  # the keys that a transaction adds to
-    merges: bool = False  # it changes a counter or a set
     cleanup_time: float = 0  # for how long after its call it may be repeated to learn its outcome
-    consistency: Level = "default"
+    strong: bool = False  # the setting is not "available"
     attempt_timeout: float = math.inf  # replaces a command's usual patience, and doubles each time
 
     @property
@@ -42,6 +39,20 @@ class Request:
     @property
     def writes(self) -> bool:
         return self.method != "GET" and not (self.long_poll or self.reads)
+
+    @property
+    def uses_quorum(self) -> bool:
+        """Whether it is a command or a linearizable read. Otherwise it is causal."""
+        return self.strong or self.writes and self.needs_quorum
+
+    @property
+    def quorum_advice(self) -> str:
+        """The end of the error message if it has found no quorum."""
+        if self.needs_quorum:
+            return ""
+        if self.strong:
+            return '; for a causal call, which needs no quorum, use consistency="available"'
+        return "; the key takes only commands, which need a quorum" if self.writes else ""
 
 
 @dataclass
@@ -54,9 +65,7 @@ class Reply:
     tag: str = ""
     status: int = 0
     cause: BaseException | None = None
-    no_quorum: bool = False  # a read was served by a node without a quorum, so it may be far behind
     late_at: str = ""  # the cluster's time, if the write came after its deadline
-    covered: list[str] = field(default_factory=list)  # the tokens of the request
 
     @property
     def needs(self) -> str:
@@ -89,14 +98,16 @@ def read_reply(response: HTTPResponse, writes: bool) -> Reply:
     if isinstance(fields, dict) and status == 200 and "ticket" in fields:
         return Reply("", "", fields, tag, status)
     if isinstance(fields, dict) and "message" in fields:
-        code, no_quorum = fields.get("code"), response.getheader("Sequitur-Quorum") == "none"
+        if fields.get("torn"):  # only a node of 0.7.0 returns such a page unasked
+            return Reply("unavailable", "the page is torn: a replica lags, or its keys change too fast", {"torn": True})
+        code = fields.get("code")
         if revision := response.getheader("Sequitur-Revision"):
             fields["revision"] = revision
         if status < 300 and "causal-metadata" in fields:
-            return Reply("", "", fields, tag, status, no_quorum=no_quorum)
+            return Reply("", "", fields, tag, status)
         if status >= 400 and isinstance(code, str) and "error" in fields:
             late_at = response.getheader(TIME_HEADER, "") if code == "unknown" else ""
-            return Reply(code, fields["error"], fields, tag, status, no_quorum=no_quorum, late_at=late_at)
+            return Reply(code, fields["error"], fields, tag, status, late_at=late_at)
     reason = f"the response with HTTP status {status} is not from a Sequitur node; check the address and any proxy"
     if status in (401, 403):
         return Reply("denied", reason, status=status)

@@ -6,16 +6,13 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from ._cancel import sleep
 from ._nodes import Node, Nodes
 from ._policy import PROBE_TIME, Failure, Policy, Route
 
-POLL_INTERVAL = 0.01  # seconds between looks at a probe in flight
-
 
 class Router(Route):
-    def __init__(self, nodes: Nodes, key: str = "", several_keys: bool = False) -> None:
-        super().__init__(several_keys=several_keys)
+    def __init__(self, nodes: Nodes, key: str = "") -> None:
+        super().__init__()
         self._nodes, self._key = nodes, key
 
     @contextmanager
@@ -27,7 +24,7 @@ class Router(Route):
     def start_round(self) -> None:
         """Start a round, and any discovery and probes that are due. Raise Invalid if the configuration is unusable."""
         self._nodes.check_config()
-        self.new_round(time.monotonic())
+        self.new_round()
         with self._policy() as policy:
             due = policy.due_probes(time.monotonic())
         self._nodes.start_probes(due)
@@ -59,31 +56,3 @@ class Router(Route):
     def take_retry(self) -> bool:
         with self._policy() as policy:
             return policy.take_retry(time.monotonic())
-
-    def has_ruled_out(self, node: Node) -> bool:
-        """Report whether node has refused the call often enough to show that it leads to no quorum."""
-        with self._policy():
-            return self.is_ruled_out(time.monotonic(), node)
-
-    def no_quorum_reachable(self, timeout: float) -> bool:
-        """Report whether every reachable replica has shown that it has no quorum. This may wait for up to timeout."""
-        deadline = time.monotonic() + timeout
-        if self._search() != "possible":
-            self._nodes.await_discovery(timeout / 2)
-        while (verdict := self._search()) == "pending" and time.monotonic() < deadline:
-            sleep(POLL_INTERVAL)
-        return verdict == "exhausted"
-
-    def _search(self) -> str:
-        with self._policy() as policy:
-            return policy.search(time.monotonic(), self)
-
-    def detour(self, start: Node, timeout: float) -> Node | None:
-        """Return a replica with a quorum if start has none. This may wait for up to timeout."""
-        deadline = time.monotonic() + timeout
-        while True:
-            with self._policy() as policy:
-                target, pending = policy.detour(time.monotonic(), self, start)
-            if not pending or time.monotonic() >= deadline:
-                return target
-            sleep(POLL_INTERVAL)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 import threading
-import time
 from collections.abc import Collection
 
 from ._fork import ProcessLocal
@@ -12,7 +11,6 @@ from ._token import CLUSTER_PREFIX_LEN, Token, prune
 
 _TOKEN = re.compile(r"[A-Za-z0-9_-]{%d,}" % (CLUSTER_PREFIX_LEN + 1))
 MAX_DISPLACED = 64  # tokens per cluster
-STRANDED_TIME = 3.0  # seconds before a session that only one node could serve tries the others again
 
 
 class Session:
@@ -27,8 +25,6 @@ class Session:
         self._tokens: list[Token] = []
         self._displaced: dict[str, list[Token]] = {}
         self._calls: ProcessLocal[set[object]] = ProcessLocal(set)  # in flight or queued
-        self._leases: list[threading.Event] = []  # the events that end them
-        self._only_source = "", 0.0  # a node, and until when
         self.skips_queue = False  # its calls renew a lease, and do not count toward MAX_CALLS
 
     def tokens(self, cluster_prefix: str = "") -> list[Token]:
@@ -82,22 +78,3 @@ class Session:
             calls = self._calls.get()
             calls.discard(call)
             return not calls
-
-    def record_only_source(self, node: str) -> None:
-        """Record that only one node, which has no quorum, has served a read in time."""
-        self._only_source = node, time.monotonic() + STRANDED_TIME
-
-    @property
-    def only_source(self) -> str:
-        """The only node that could recently serve the session's reads, or "" if there is none."""
-        node, until = self._only_source
-        return node if time.monotonic() < until else ""
-
-    def add_lease(self, ended: threading.Event) -> None:
-        """Record that the session holds a lease until ended is set."""
-        with self._lock.get():
-            self._leases = [event for event in self._leases if not event.is_set()] + [ended]
-
-    @property
-    def holds_lease(self) -> bool:
-        return not all(ended.is_set() for ended in self._leases)

@@ -12,7 +12,7 @@ from typing import Any, Literal
 
 from ._call import Call
 from ._change import Change, Result, as_list, fields_of, positive, results_of, seconds, tag_for, transaction
-from ._consistency import Consistency, Level, checked
+from ._consistency import Consistency, checked
 from ._entry import Entry, Page, page_of
 from ._errors import Invalid, Unavailable
 from ._escape import path_of
@@ -48,21 +48,16 @@ class Store:
 
     consistency applies to every call that does not pass its own:
 
-      "strong"     Writes are committed by a quorum, and reads are linearizable. Without a quorum, calls fail.
-      "default"    Writes are committed while any reachable node has a quorum. Otherwise those that need none
-                   proceed as plain writes, and on_fallback is called with the key before they return. Reads
-                   are causal, from a node with a quorum if there is one, and strong while the session holds a
-                   lease. In a shard that spans regions, an unconditional put or delete is always plain.
-      "available"  Writes are plain wherever possible. Reads are causal, from the nearest replica.
+      "strong"     Every write is a command, which a quorum commits, and every read is linearizable. Without a
+                   quorum, calls fail. "default" is another name for it.
+      "available"  Calls are causal, and need only the nearest replica. A causal write can be lost with that
+                   replica's disk, and of two concurrent writes of a key, one wins. A write is still a command if
+                   it has a condition, a bound, its own id or quorum=True, or if its key is guarded.
 
-    A plain write can overwrite a concurrent write that it did not see, or be overwritten by it.
-
-    Each write carries a generated idempotency key, and is retried until its outcome is known. Pass a
+    A command carries a generated idempotency key, and is retried until its outcome is known. Pass a
     string as id to set your own key, so that a later call with the same id receives the original
-    response. With id=False, a write whose response is lost is never retried.
-
-    A write with quorum=True must be committed by a quorum, even if it could otherwise proceed without
-    one. If there is none until the timeout, it raises Unavailable, and nothing is written.
+    response. A causal write has no key, and neither has a command with id=False. If the response to
+    such a write is lost, the call raises OutcomeUnknown.
 
     A client may be used in a forked process. Its leases stay with the parent, and its watches start over.
     """
@@ -70,7 +65,7 @@ class Store:
     def __init__(
         self, nodes: str | Iterable[str], *, secret: str = "", tls: ssl.SSLContext | None = None,
         timeout: float = 30.0, discover: bool = True, zone: str = "", region: str = "",
-        consistency: Consistency = "default", on_fallback: Callable[[str], object] | None = None,
+        consistency: Consistency = "strong",
     ) -> None:
         given = [nodes] if isinstance(nodes, str) else nodes
         bases = [parse_node_url(text, "https" if tls else "http") for text in given]
@@ -80,8 +75,8 @@ class Store:
         self._nodes = Nodes(bases, transport, discover, zone, region)
         self._session = Session()
         self._timeout = positive("timeout", timeout)
-        self._consistency: Level = checked(consistency)
-        self._on_fallback = on_fallback
+        self._strong = checked(consistency) != "available"
+        self._reads_for_command = False  # its reads are part of a call that needs a quorum with every setting
         self._attempt_timeout = math.inf
 
     def close(self) -> None:
@@ -188,7 +183,7 @@ class Store:
         if not prefix:
             raise Invalid("the prefix must not be empty")
         store, count = self._with(consistency), 0
-        keys = (store._confirmer() or store).keys(prefix)  # a node that lags would omit committed keys
+        keys = store.keys(prefix)
         while batch := [Change(key, delete=True) for key in itertools.islice(keys, MAX_CHANGES)]:
             count += sum(result.existed for result in store.write(batch))
         return count
@@ -218,10 +213,10 @@ class Store:
         """Read keys from one snapshot, and write the changes that decide returns if none of the keys has changed.
 
         decide receives the entries that exist, and is called again after a conflict. If it raises an
-        exception, nothing is written; by default it is first called again if a strong read finds newer
-        entries. A failed bound, or a failed condition on another key, raises NotMet.
+        exception, nothing is written; with "available", it may have seen stale entries. A failed bound,
+        or a failed condition on another key, raises NotMet.
         """
-        return transact(self._with(consistency), as_list("keys", keys) or [], decide)
+        return transact(self._for_command(consistency), as_list("keys", keys) or [], decide)
 
     def add(
         self, key: str, amount: int, *, min: int | None = None, max: int | None = None, ttl: float | None = None,
@@ -290,7 +285,7 @@ class Store:
         It is called again if another client writes the key first. Its exceptions are treated as in
         transact. ttl and keep_ttl work as for put, but without ttl an unchanged value keeps its expiry time.
         """
-        return update(self._with(consistency), key, change, default, ttl, keep_ttl)
+        return update(self._for_command(consistency), key, change, default, ttl, keep_ttl)
 
     def keys(
         self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
@@ -329,7 +324,7 @@ class Store:
         self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,
         reverse: bool = False, consistency: Consistency | None = None,
     ) -> Iterator[Page]:
-        """Like entries, but yield whole pages. Each is causally consistent unless it is torn."""
+        """Like entries, but yield whole pages. Each is causally consistent."""
         call = self._with(consistency)._call
         return map(page_of, list_pages(call, prefix, values=True, after=after, end=end, limit=limit, reverse=reverse))
 
@@ -337,7 +332,7 @@ class Store:
         """Return the entries whose key starts with prefix, in byte order, from one consistent snapshot."""
         store = self._with(consistency)
         first = next(list_pages(store._call, prefix, values=True))
-        if not (first.get("next") or first.get("torn")):
+        if not first.get("next"):
             return page_of(first).entries
         with store._watch(WatchScope(prefix), self._timeout) as watch:  # its first step is a snapshot of any size
             for step in watch:
@@ -362,7 +357,7 @@ class Store:
         return self._watch(WatchScope(prefix, as_list("keys", keys)), math.inf, position or "", on_stall)
 
     def _watch(self, scope: WatchScope, timeout: float, position: str = "", on_stall: OnStall | None = None) -> Watch:
-        return Watch(self._nodes, self._session, scope, timeout, self._consistency != "available", position, on_stall)
+        return Watch(self._nodes, self._session, scope, timeout, self._strong, position, on_stall)
 
     def _key_pages(
         self, prefix: str, after: str | None, end: str | None, limit: int | None, reverse: bool, delimiter: str | None,
@@ -380,22 +375,22 @@ class Store:
 
     def _with(self, consistency: Consistency | None) -> Store:
         """Return a client with the same session and the given setting."""
-        return self if consistency is None else self._at(checked(consistency))
-
-    def _confirmer(self) -> Store | None:
-        """Return a client that confirms a causal read with a strong one, or None if the setting needs none."""
-        return self._at("current") if self._consistency == "default" else None
-
-    def _at(self, level: Level) -> Store:
+        if consistency is None:
+            return self
         other = copy.copy(self)
-        other._consistency = level
+        other._strong = checked(consistency) != "available"
+        return other
+
+    def _for_command(self, consistency: Consistency | None) -> Store:
+        other = copy.copy(self._with(consistency))
+        other._reads_for_command = True
         return other
 
     def _prepare(self, request: Request) -> Call:
-        under_lease = self._consistency == "default" and not request.writes and self._session.holds_lease
-        request.consistency = "current" if under_lease else self._consistency
+        request.strong = self._strong
+        request.needs_quorum |= self._reads_for_command and not request.writes
         request.attempt_timeout = self._attempt_timeout
-        return Call(self._nodes, self._session, request, self._timeout, self._on_fallback)
+        return Call(self._nodes, self._session, request, self._timeout)
 
     def _call(self, request: Request) -> Reply:
         return self._prepare(request).run()
@@ -408,7 +403,8 @@ def _write(
     headers = {} if if_match is None else {"If-Match": _header("tag", tag_for(key, if_match))}
     if if_absent:
         headers["If-None-Match"] = "*"
-    return Request(method, path_of(key), key, None, headers, replicas, _id(id), bool(headers), quorum)
+    needs_quorum = bool(headers or quorum) or isinstance(id, str)
+    return Request(method, path_of(key), key, None, headers, replicas, _id(id), needs_quorum)
 
 
 def _id(id: str | bool) -> str | bool:

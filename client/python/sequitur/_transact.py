@@ -28,21 +28,13 @@ def update(
     store: Store, key: str, change: Callable[[Any], Any], default: Any, ttl: float | None, keep_ttl: bool,
 ) -> Any:
     """Implement Store.update."""
-    entry, confirmer = store.get_entry(key), store._confirmer()
+    entry = store.get_entry(key)
     while True:
         if entry and not entry.tag:
             raise Invalid("the response has no ETag header; check that no proxy drops it", key)
         tag = entry.tag if entry else None
         old = encode(key, stored(key, entry.value)) if entry and entry.expires and ttl is None else None
-        try:
-            value = change(entry.value if entry else copy.deepcopy(default))
-        except Exception:
-            if not confirmer:
-                raise
-            entry, confirmer = confirmer.get_entry(key), None
-            if tag == (entry.tag if entry else None):
-                raise
-            continue
+        value = change(entry.value if entry else copy.deepcopy(default))
         # A condition that never holds writes nothing, and the response contains the committed value.
         keep = not entry if value is DELETE else encode(key, stored(key, value)) == old
         try:
@@ -54,7 +46,7 @@ def update(
                 store.put(key, value, ttl=ttl, keep_ttl=keep_ttl, if_absent=not entry, if_match=tag)
             return value
         except NotMet as error:
-            entry, confirmer = error.current, None
+            entry = error.current
             if keep and tag == (entry.tag if entry else None):
                 return value
 
@@ -63,7 +55,9 @@ def transact(store: Store, keys: list[str], decide: Decide) -> list[Result]:
     """Implement Store.transact."""
     pause = 0.001
     while True:
-        tags, changes = _decide(store, keys, decide)
+        read = store.read(keys)
+        tags = {key: _tag_of(store, read[key]) if key in read else None for key in keys}
+        changes = list(decide(read))
         changed = {change.key for change in changes}
         checks = [Change(key) for key in tags if key not in changed]
         try:
@@ -78,25 +72,6 @@ def transact(store: Store, keys: list[str], decide: Decide) -> list[Result]:
                     raise
         sleep(random.uniform(0, pause))  # jitter keeps two callers from conflicting forever
         pause = min(2 * pause, MIN_BACKOFF)
-
-
-def _decide(store: Store, keys: list[str], decide: Decide) -> tuple[dict[str, str | None], list[Change]]:
-    """Return the tags of keys, and the changes for that state. Raise decide's exception only for a current state."""
-    read, tags = _read(store, keys)
-    try:
-        return tags, list(decide(read))
-    except Exception:
-        if not (confirmer := store._confirmer()):
-            raise
-        read, current_tags = _read(confirmer, keys)
-        if current_tags == tags:
-            raise
-    return current_tags, list(decide(read))
-
-
-def _read(store: Store, keys: list[str]) -> tuple[dict[str, Entry], dict[str, str | None]]:
-    read = store.read(keys)
-    return read, {key: _tag_of(store, read[key]) if key in read else None for key in keys}
 
 
 def _tag_of(store: Store, entry: Entry) -> str:

@@ -170,7 +170,7 @@ class Watch:
                 time.sleep(TICK)
 
     def _prefers_quorum(self) -> bool:
-        return self._prefer_quorum and not self._nodes.is_multi_region([""])
+        return self._prefer_quorum and not self._nodes.multi_region
 
     def _follow(self, stream: _Stream) -> Generator[Step, None, _Stream | Reply]:
         """Yield the steps of a stream. Return the stream with which to continue, or the reason why this one ended."""

@@ -102,7 +102,7 @@ export function revisionFor(key: string, conditions: Pick<Change, "ifRevision" |
   throw new StoreError("invalid", reason, key);
 }
 
-/** Reports whether a transaction needs a quorum even without an idempotency key. */
+/** Reports whether a transaction is a command with every setting. */
 export function needsQuorum(changes: object[]): boolean {
   const free = [["key", "value", "ttl", "delete"], changes.length === 1 ? ["key", "add", "insert", "remove"] : []];
   const isFree = (names: string[]) => names.length > 1 && free.some((list) => names.every((n) => list.includes(n)));

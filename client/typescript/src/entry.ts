@@ -14,7 +14,7 @@ export interface Entry<T = unknown> {
 /** A page of a listing. */
 export interface Page<T = unknown> {
   entries: Entry<T>[];
-  /** If true, the page may show part of a transaction, or a value without the writes that it depends on. */
+  /** @deprecated Always false, because the client retries a torn page. */
   torn: boolean;
 }
 
@@ -56,11 +56,6 @@ export function withRevision<T extends { revision?: string }>(target: T, value?:
   return value ? Object.defineProperty(target, "revision", { value, writable: true, configurable: true }) : target;
 }
 
-/** Returns a text that is the same for two reads of a key unless its value or expiry time differs. */
-export function versionOf(entry?: Entry): string {
-  return JSON.stringify(entry ? [entry.tag ?? entry.value, entry.expires] : null);
-}
-
-export function pageOf<T>({ entries = [], torn = false }: { entries?: ListedEntry[]; torn?: boolean }): Page<T> {
-  return { entries: entries.map((entry) => entryOf<T>(entry)), torn };
+export function pageOf<T>({ entries = [] }: { entries?: ListedEntry[] }): Page<T> {
+  return { entries: entries.map((entry) => entryOf<T>(entry)), torn: false };
 }

@@ -17,10 +17,7 @@ export class TokenExchange {
     this.#seen = session.texts();
   }
 
-  /**
-   * Sends a request with the call's tokens, omitting any that the cluster rejects. The caller may discard a reply with
-   * `noQuorum`, so its token is added only by `accept`. It can cover writes that the other nodes cannot get.
-   */
+  /** Sends a request with the call's tokens, omitting any that the cluster rejects. */
   async send(node: Node, request: Request): Promise<Reply> {
     const { nodes, session } = this;
     const seen = this.#seen.filter((text) => text.startsWith(nodes.clusterPrefix));
@@ -54,13 +51,7 @@ export class TokenExchange {
     return reply.code === "drop-metadata" ? { ...reply, code: "unavailable" } : reply; // a read missed a bad token
   }
 
-  /** Adds the token of a reply to the session. */
-  accept({ fields, sentTokens = [] }: Reply): void {
-    const token = fields?.["causal-metadata"];
-    if (token) this.session.replace(sentTokens, token);
-  }
-
-  /** Sends a request with any number of tokens. */
+  /** Sends a request with any number of tokens, and adds the response's token to the session. */
   async #sendWithTokens(node: Node, request: Request, seen: string[]): Promise<Reply> {
     let reply: Reply;
     if (isRead(request)) {
@@ -73,10 +64,11 @@ export class TokenExchange {
     } else {
       reply = await this.transmit(node, request, seen);
     }
-    reply.sentTokens = seen;
-    if (!reply.noQuorum) this.accept(reply);
     const token = reply.fields?.["causal-metadata"];
-    if (token) this.nodes.clusterPrefix = token.slice(0, CLUSTER_PREFIX_LEN);
+    if (token) {
+      this.session.replace(seen, token);
+      this.nodes.clusterPrefix = token.slice(0, CLUSTER_PREFIX_LEN);
+    }
     return reply;
   }
 }

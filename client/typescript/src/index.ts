@@ -6,8 +6,8 @@
  *     console.log(await store.get("greeting"));
  *
  * Each call observes everything that its session has written or read before. The client discovers the other nodes from
- * the given ones, and fails over between them. It retries a write with the same idempotency key, so the cluster applies
- * the write once. See `Consistency` for what happens without a quorum.
+ * the given ones, and fails over between them. By default calls are strong: reads are linearizable, and a write is
+ * retried with the same idempotency key, so the cluster applies it once. See `Consistency` for the alternative.
  *
  * Reading order:
  *
@@ -31,13 +31,13 @@
  *     token.ts         pruning redundant tokens
  *     compact.ts       merging the remaining tokens on a node
  *     request.ts       requests and decoded responses
- *     call.ts          retries, failover and fallback
+ *     call.ts          retries and failover
  *     policy.ts        choosing nodes, abandoning requests and bounding retries, without IO
- *     router.ts        the clock and the waiting for that policy
+ *     router.ts        the clock and the probes for that policy
  *     exchange.ts      the tokens of a call
  *     sender.ts        one HTTP request, with its timeout
  *     queue.ts         the limit on calls in flight
- *     idempotency.ts   which attempts of a write are commands or carry its idempotency key, and when retries stop
+ *     idempotency.ts   the attempts of a write, whether it may have been applied, and when retries stop
  *     streams.ts       generating idempotency keys
  *     deadlines.ts     their deadlines, in the time of the cluster
  *     release.ts       releasing their records
@@ -46,7 +46,6 @@
  *     nodes.ts         discovery and probes
  *     node.ts          what is known about one node
  *     identity.ts      which cluster the client belongs to, and when it follows a new one
- *     regions.ts       which shards span regions
  *     time.ts          sleeping, timeouts and cancellation
  *     watch.ts         Watch: the event stream, and failover
  *     watch_scope.ts   its prefix or keys, and their positions

@@ -30,7 +30,6 @@ export function hasHost(base: string, address: string): boolean {
 
 /** What a client knows about one node. */
 export class Node extends Endpoint {
-  status?: Status; // the latest that it has reported
   window?: number; // ms for which it keeps idempotency keys; 0: not reported; undefined: not yet requested
   clockOffset?: number; // a lower bound on its time minus now(); Date has whole seconds
   #inFlight = 0;
@@ -50,7 +49,7 @@ export class Node extends Endpoint {
 
   /** Counts a request as in flight until it has a response. */
   async track(request: Promise<Response>): Promise<Response> {
-    // Requests after a refusal do not count, or concurrent searches for a quorum would prolong each other forever.
+    // Requests after a refusal do not count, or concurrent calls would keep each other resending forever.
     if (!this.lacksQuorum(now(), "")) this.#spareConnections = Math.max(this.#spareConnections, this.#inFlight);
     this.#inFlight++;
     try {
@@ -60,9 +59,9 @@ export class Node extends Endpoint {
     }
   }
 
-  /** Records that a refusal has closed a connection, and reports whether older ones may remain. */
+  /** Records that a refusal has closed a connection, and reports whether older ones to a load balancer may remain. */
   dropConnection(): boolean {
-    if (this.#spareConnections === 0) return false;
+    if (!this.indirect || this.#spareConnections === 0) return false;
     this.#spareConnections--;
     return true;
   }
@@ -84,6 +83,5 @@ export class Node extends Endpoint {
     if (status?.address) this.indirect = !hasHost(this.base, status.address);
     if (!status?.address && (this.window !== undefined || code >= 500)) return;
     this.window = 1000 * (status?.["repeat-window-seconds"] ?? 0);
-    if (Array.isArray(status?.nodes)) this.status = status;
   }
 }

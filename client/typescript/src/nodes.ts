@@ -5,7 +5,6 @@ import { checkTokenCluster, CLUSTER_HEADER, Identity, OtherCluster } from "./ide
 import { hasHost, Node, type Location, type Member, type Status } from "./node.js";
 import { Policy, PROBE_TIME, type ProbeResult, type Wait } from "./policy.js";
 import { Queue } from "./queue.js";
-import { MultiRegionShards } from "./regions.js";
 import { Impatient } from "./request.js";
 import { Streams } from "./streams.js";
 import { abortable, now, Scope, sleep } from "./time.js";
@@ -17,7 +16,7 @@ const CONFIG_RETRY_INTERVAL = 1000; // ms between discoveries while the configur
 const GATEWAY_ERRORS = [502, 504]; // from a proxy that got no response from the node
 const DISCOVERY_TIMEOUT = 2000; // for the status request to one node
 const DISCOVERY_STALE = 5000; // a node that was unreachable this long ago may be back
-const REDISCOVERY_WAIT = 250; // how long a fallback waits for the discovery that finds out
+const REDISCOVERY_WAIT = 250; // how long a watch waits for the discovery that finds out
 const REVIEW_INTERVAL = 50; // how often a slow request consults the policy
 const MAX_CACHED_KEYS = 10_000; // the number of keys whose shard is cached
 
@@ -40,6 +39,7 @@ function isReadiness({ status, headers }: Response): boolean {
 /** The nodes that a client knows: their discovery, and the probes that the policy asks for. */
 export class Nodes {
   clusterPrefix = ""; // the common prefix of the cluster's tokens, once known
+  multiRegion = false; // the replicas of every shard span regions
   readonly identity: Identity;
   readonly queue = new Queue();
   readonly streams = new Streams();
@@ -51,7 +51,6 @@ export class Nodes {
   readonly #fetch: typeof fetch;
   #lastDiscovery = -Infinity; // Infinity while a discovery is running
   #discovery?: { done: Promise<unknown>; awaitedUntil: number }; // the one that is running
-  #multiRegion?: MultiRegionShards; // undefined after a status has changed
   #configError = "";
   #crossOrigin = false; // a browser reaches the nodes through CORS, whose rules may not allow further headers
 
@@ -78,11 +77,6 @@ export class Nodes {
   /** Returns the shard of a key, or "" if it is not known. */
   shardOf(key: string): string {
     return this.#owners.get(key) ?? "";
-  }
-
-  /** Reports whether the replicas of a key are in several regions. If its shard is not known, all shards must be. */
-  spansRegions(key: string): boolean {
-    return (this.#multiRegion ??= new MultiRegionShards(this.policy.endpoints)).has(this.shardOf(key));
   }
 
   recordShard(key: string, shard: string): void {
@@ -146,7 +140,8 @@ export class Nodes {
       throw new Error("its status has no min-release; upgrade it to release 0.7.0 or later");
     }
     node.recordStatus(response.status, status);
-    this.#multiRegion = undefined;
+    const shards = Array.isArray(status?.nodes) ? status.nodes.map((member) => member["shard-id"]).filter(Boolean) : [];
+    if (shards.length > 0) this.multiRegion = shards.every((shard) => status?.["multi-region-shards"]?.includes(shard));
     return status;
   }
 
@@ -202,7 +197,6 @@ export class Nodes {
     const done = this.#runDiscovery().finally(() => {
       this.#lastDiscovery = now();
       this.#discovery = undefined;
-      this.#multiRegion = undefined;
     });
     let wait = 0;
     if (age === Infinity) wait = Infinity; // the first discovery

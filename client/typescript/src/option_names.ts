@@ -9,7 +9,7 @@ const write = [...call, "replicas", "id", "quorum"] as const;
 
 /** The options of each kind of method. */
 export const OPTIONS = {
-  config: ["consistency", "onFallback", "secret", "timeoutMs", "discover", "region", "zone", "fetch"],
+  config: ["consistency", "secret", "timeoutMs", "discover", "region", "zone", "fetch"],
   call,
   write,
   list,

@@ -5,26 +5,17 @@ import type { StoreError } from "./errors.js";
  * What a call guarantees, and what it needs.
  *
  * - "strong": every write is a command, which a quorum commits, and every read is linearizable. Without a quorum, a
- *   call fails with "unavailable".
- * - "default": a write is a command while any reachable node has a quorum. Otherwise it is plain if it can be, which
- *   `Config.onFallback` reports. Reads are causal, at a node with a quorum if there is one. They are linearizable, if
- *   possible, while the session holds a lease. In a shard that spans regions, `put` and `delete` are plain and stay in
- *   their region.
- * - "available": a write is plain if it can be, and reads are causal, at the nearest replica. A plain change of a
- *   counter or set, or a plain transaction, has no idempotency key, and is not retried after an unknown outcome.
- *
- * A plain write needs only one replica, but a concurrent command can overwrite it.
+ *   call fails. "default" is another name for it.
+ * - "available": calls are causal, and need only the nearest replica. A causal write can be lost with that replica's
+ *   disk, and of two concurrent writes of a key, one wins. It has no idempotency key, so it is not retried after an
+ *   unknown outcome. A write is still a command if it has a condition, a bound, its own `id` or `quorum`, or if its key
+ *   is guarded.
  */
 export type Consistency = "strong" | "default" | "available";
 
 export interface Config {
-  /** The consistency of calls that do not set their own. */
+  /** The consistency of calls that do not set their own. The default is "strong". */
   consistency?: Consistency;
-  /**
-   * Called with the first key of a write with the default consistency that was, or may have been, applied as a plain
-   * write for lack of a quorum, before the call returns. If it throws, the call fails with that error.
-   */
-  onFallback?: (key: string) => void;
   /** The client's secret for a secured cluster. */
   secret?: string;
   /** The timeout of a call, including its retries. The default is 30,000. */
@@ -85,15 +76,12 @@ export interface WriteOptions extends CallOptions {
   /** How many replicas must have the write on disk before the call returns. */
   replicas?: "local" | "majority" | "all";
   /**
-   * The idempotency key. By default each write has a random one, and is retried until its outcome is
+   * The idempotency key. By default each command has a random one, and is retried until its outcome is
    * known. Set your own so that a later call with the same id receives the original response. With
    * `false`, a write that may have been applied is never retried.
    */
   id?: string | boolean;
-  /**
-   * If `true`, a quorum must commit the write, even if it could otherwise proceed without one. If there
-   * is none until the timeout, the write fails with "unavailable", and nothing is written.
-   */
+  /** If `true`, the write is a command even with the consistency "available". */
   quorum?: boolean;
 }
 

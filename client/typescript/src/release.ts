@@ -1,7 +1,7 @@
 import { DEADLINE_HEADER } from "./deadlines.js";
 import type { Nodes } from "./nodes.js";
 import { Router } from "./router.js";
-import { abortable, now, Scope } from "./time.js";
+import { abortable, Scope } from "./time.js";
 
 const RELEASE_PATH = "/sequitur/release";
 const RELEASE_TIMEOUT = 1000;
@@ -23,9 +23,7 @@ export async function releaseStreams(nodes: Nodes): Promise<void> {
 
 /** Tries each node once, until one has accepted the release. */
 async function send(nodes: Nodes, body: string, deadline: number, signal: AbortSignal): Promise<void> {
-  const route = new Router(nodes, "", signal);
-  route.newRound(now());
-  for (const node of route) {
+  for (const node of new Router(nodes, "")) {
     if (signal.aborted) return;
     try {
       const headers = { "Content-Type": "application/json", [DEADLINE_HEADER]: String(deadline) };

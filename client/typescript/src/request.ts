@@ -4,13 +4,11 @@ import { entryOf, keyOf, type Entry, type ListedEntry, type ListedKey } from "./
 import { StoreError, type Code } from "./errors.js";
 import { OtherCluster } from "./identity.js";
 import type { Node } from "./node.js";
-import type { Consistency } from "./options.js";
 
 export interface Request {
   method: "GET" | "PUT" | "DELETE" | "POST";
   path: string; // for a read, includes the query
   key: string; // "" if there is none; the first key if there are several
-  severalKeys?: boolean;
   smallestKey?: string; // of a transaction; its slot keeps the idempotency record
   smallestCounter?: string; // takes the place of smallestKey on a stream with an end
   scope?: string; // if there is no key: a key or prefix that the request needs permission for
@@ -18,11 +16,8 @@ export interface Request {
   headers?: Record<string, string>;
   replicas?: string;
   id?: string | boolean; // the idempotency key; true: a random one
-  needsQuorum?: boolean; // even without an idempotency key
-  plain?: boolean; // the caller's options rule out a command, unless the write needs one
-  quorum?: boolean; // send quorum=true
-  consistency?: Consistency;
-  current?: boolean; // with the default consistency, this read is linearizable if any node can do that
+  needsQuorum?: boolean; // the caller's method needs one with every setting
+  strong?: boolean; // the setting is not "available"
   longPoll?: boolean; // it waits for a lease, and writes nothing
   reads?: boolean; // it is a read, although it is a POST
   attemptTimeout?: number; // ms; replaces a command's usual patience, and doubles each time
@@ -32,6 +27,18 @@ export interface Request {
 
 export const isRead = ({ method, reads = false }: Request): boolean => method === "GET" || reads;
 export const isWrite = (request: Request): boolean => !isRead(request) && !request.longPoll;
+
+/** Reports whether a request is a command or a linearizable read. Otherwise it is causal. */
+export function usesQuorum(request: Request): boolean {
+  return Boolean(request.strong || (request.needsQuorum && isWrite(request)));
+}
+
+/** Returns the end of the error message for a request that has found no quorum. */
+export function quorumAdvice(request: Request): string {
+  if (request.needsQuorum) return "";
+  if (request.strong) return '; for a causal call, which needs no quorum, use consistency: "available"';
+  return isWrite(request) ? "; the key takes only commands, which need a quorum" : "";
+}
 
 /** The JSON body of a response. */
 export interface Fields {
@@ -65,9 +72,7 @@ export interface Reply {
   tag?: string;
   status?: number;
   cause?: unknown;
-  noQuorum?: boolean; // the node has served a causal read, but sees no quorum
   late?: boolean; // the write came after its deadline
-  sentTokens?: string[]; // those of the request, which the response's token replaces
 }
 
 /** The cause of a reply for which the client has stopped waiting, although the node may be healthy. */
@@ -82,11 +87,11 @@ export function entryIn<T>({ fields, tag }: Reply, key: string): Entry<T> | unde
   return fields?.doesExist ? entryOf({ tag, ...fields, key }) : undefined;
 }
 
-export function errorOf(reply: Reply, requestKey: string, node: Node): StoreError {
+export function errorOf(reply: Reply, requestKey: string, node?: Node): StoreError {
   const key = keyOf(reply.fields?.key ?? requestKey);
   const codes: Code[] = ["denied", "not-met", "unavailable", "took-effect", "unknown"];
   const code = codes.find((known) => known === reply.code) ?? "invalid";
-  const error = new StoreError(code, String(reply.reason ?? ""), key, node.base, reply.cause);
+  const error = new StoreError(code, String(reply.reason ?? ""), key, node?.base, reply.cause);
   if (code === "not-met") error.current = entryIn(reply, key);
   return error;
 }
@@ -94,7 +99,6 @@ export function errorOf(reply: Reply, requestKey: string, node: Node): StoreErro
 export async function readReply(response: Response, writes: boolean): Promise<Reply> {
   const { status } = response;
   const tag = response.headers.get("ETag") ?? undefined;
-  const noQuorum = response.headers.get("Sequitur-Quorum") === "none";
   const text = await response.text();
   let fields: Fields | null = null;
   try {
@@ -102,12 +106,15 @@ export async function readReply(response: Response, writes: boolean): Promise<Re
   } catch {
     // Not JSON, so classify the response by its status.
   }
+  if (fields?.torn) { // only a node of 0.7.0 returns such a page unasked
+    return { code: "unavailable", reason: "the page is torn: a replica lags, or its keys change too fast", fields: {} };
+  }
   if (fields?.message) fields.revision ??= response.headers.get("Sequitur-Revision") ?? undefined;
   if (response.ok && fields?.ticket !== undefined) return { code: "", fields };
-  if (response.ok && fields?.message && "causal-metadata" in fields) return { code: "", fields, tag, noQuorum };
+  if (response.ok && fields?.message && "causal-metadata" in fields) return { code: "", fields, tag };
   if (status >= 400 && fields?.message && fields.error && fields.code) {
     const late = fields.code === "unknown" && response.headers.has(TIME_HEADER);
-    return { code: fields.code, reason: fields.error, fields, tag, status, noQuorum, late };
+    return { code: fields.code, reason: fields.error, fields, tag, status, late };
   }
   const reason = `the response with HTTP status ${status} is not from a Sequitur node; check the address and any proxy`;
   if (status === 401 || status === 403) return { code: "denied", reason };

@@ -1,13 +1,11 @@
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
 import { Route, type Failure, type Goal } from "./policy.js";
-import { now, sleep } from "./time.js";
+import { now } from "./time.js";
 
-const POLL_INTERVAL = 10; // ms between looks at a probe in flight
-
-/** Connects one call or watch to the policy. It supplies the clock, and does the waiting. */
+/** Connects one call or watch to the policy. It supplies the clock, and starts the probes. */
 export class Router extends Route {
-  constructor(private readonly nodes: Nodes, private readonly key: string, private readonly signal: AbortSignal) {
+  constructor(private readonly nodes: Nodes, private readonly key: string) {
     super();
   }
 
@@ -15,7 +13,7 @@ export class Router extends Route {
   startRound(goal: Goal): void {
     this.goal = goal;
     this.shard = this.nodes.shardOf(this.key);
-    this.newRound(now());
+    this.newRound();
     this.nodes.discoverIfDue();
     this.nodes.startProbes(this.nodes.policy.dueProbes(now()));
   }
@@ -33,28 +31,9 @@ export class Router extends Route {
     }
   }
 
-  recordFailure(node: Node, failure: Failure, began: number, stale = false): void {
+  recordFailure(node: Node, failure: Failure, began: number): void {
     this.shard = this.nodes.shardOf(this.key); // the response may have revealed it
-    this.nodes.policy.failed(now(), this, node, failure, now() - began, stale);
+    this.nodes.policy.failed(now(), this, node, failure, now() - began);
     this.nodes.startProbes(this.nodes.policy.dueProbes(now()));
-  }
-
-  /** Reports whether every reachable replica has shown that it has no quorum. It waits up to `ms` for a discovery. */
-  async noQuorumReachable(ms: number): Promise<boolean> {
-    const search = () => this.nodes.policy.search(now(), this);
-    if (search() !== "possible") await this.nodes.awaitDiscovery(ms, this.signal);
-    return (await this.#settled(search)) === "exhausted";
-  }
-
-  /** Returns a replica with a quorum if `from` has none. With `wait`, it waits briefly for the probes. */
-  async detour(from: Node, wait: boolean): Promise<Node | undefined> {
-    const find = () => this.nodes.policy.detour(now(), this, from);
-    const to = wait ? await this.#settled(find) : find();
-    return to === "pending" ? undefined : to;
-  }
-
-  async #settled<T>(decide: () => T): Promise<T> {
-    while (decide() === "pending" && !this.signal.aborted) await sleep(POLL_INTERVAL, this.signal);
-    return decide();
   }
 }

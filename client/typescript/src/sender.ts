@@ -20,7 +20,7 @@ export class Sender {
     private readonly deadline: number,
   ) {}
 
-  /** Sends a request with tokens that fit its header. A read with `quorum` is linearizable. It never throws. */
+  /** Sends a request with tokens that fit its header. It never throws. */
   async send(node: Node, request: Request, tokens: string[]): Promise<Reply> {
     const headers = tokens.length > 0 ? { ...request.headers, [TOKEN_HEADER]: tokens.join(",") } : request.headers;
     const scope = new Scope(this.signal);
@@ -43,10 +43,10 @@ export class Sender {
     const factor = 2 ** this.#slowAttempts;
     const { commandPatience, usualTime } = this.nodes.policy;
     if (request.longPoll) return factor * LONG_POLL_PATIENCE;
-    if (!isWrite(request)) return factor * (request.quorum ? commandPatience : Math.max(READ_PATIENCE, usualTime));
+    if (!isWrite(request)) return factor * (request.strong ? commandPatience : Math.max(READ_PATIENCE, usualTime));
     if (request.attemptTimeout) return factor * request.attemptTimeout;
     // A command leaves a slow node only once, since it may be slow at any node.
-    const mayLeave = this.retry.keyed && !this.retry.singleReplica && !request.replicas && this.#slowAttempts === 0;
+    const mayLeave = this.retry.keyed && !request.replicas && this.#slowAttempts === 0;
     return mayLeave ? commandPatience : Infinity;
   }
 
@@ -64,8 +64,8 @@ export class Sender {
       const [path, idHeader] = retry.attempt(node, this.deadline);
       if (signal.aborted) throw signal.reason;
       const since = now() + retry.upload; // an earlier probe would queue behind the body
-      const { keyed, singleReplica: plain } = retry;
-      void nodes.supervise({ at: node, since, patience: this.#patience(request), keyed, plain, ...urgency }, scope);
+      const patience = this.#patience(request);
+      void nodes.supervise({ at: node, since, patience, keyed: retry.keyed, ...urgency }, scope);
       sent = true;
       const response = await nodes.send(node, path, { method, body, headers: { ...headers, ...idHeader }, signal });
       const reply = await abortable(readReply(response, true), signal);
@@ -79,15 +79,15 @@ export class Sender {
   }
 
   async #read(node: Node, request: Request, scope: Scope): Promise<Reply> {
-    const { method, path, body, headers, quorum } = request;
+    const { method, path, body, headers, strong } = request;
     const { signal } = scope;
-    const url = quorum ? `${path}${path.includes("?") ? "&" : "?"}quorum=true` : path;
+    const url = strong ? `${path}${path.includes("?") ? "&" : "?"}quorum=true` : path;
     try {
       if (signal.aborted) throw signal.reason;
       void this.nodes.supervise({ at: node, since: now(), patience: this.#patience(request) }, scope);
       const response = await this.nodes.send(node, url, { method, body, headers, signal });
       const reply = await abortable(readReply(response, false), signal);
-      const unconfirmed = quorum && isResult(reply) && !reply.fields?.committed;
+      const unconfirmed = strong && isResult(reply) && !reply.fields?.committed;
       return unconfirmed ? { code: "unavailable", reason: NOT_CONFIRMED } : reply;
     } catch (error) {
       return noReply(error);

@@ -10,13 +10,10 @@ const isToken = (text: string) => text.length > CLUSTER_PREFIX_LEN && /^[\w-]+$/
  * become redundant.
  */
 export class Session {
-  strandedUntil = -Infinity; // until then it takes no detour, because only the nearest node seems to have its writes
   /** The number of calls in flight or queued. */
   calls = 0;
   /** Its calls renew a lease, and do not count toward the limit of calls in flight. */
   skipsQueue = false;
-  /** The number of leases that it holds. */
-  leases = 0;
   /** The latest tokens that were pruned in favor of imported ones, by cluster prefix. */
   displaced: ReadonlyMap<string, Token[]> = new Map();
   #tokens: Token[] = [];

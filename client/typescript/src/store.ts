@@ -88,8 +88,8 @@ export class Store {
     return this.#getEntry(key, options);
   }
 
-  async #getEntry<T>(key: string, options: CallOptions, current = false): Promise<Entry<T> | undefined> {
-    return entryIn(await this.#call({ method: "GET", path: pathOf(key), key, current }, options), key);
+  async #getEntry<T>(key: string, options: CallOptions, needsQuorum = false): Promise<Entry<T> | undefined> {
+    return entryIn(await this.#call({ method: "GET", path: pathOf(key), key, needsQuorum }, options), key);
   }
 
   /** Reads up to 10,000 keys from one consistent snapshot. Missing keys are omitted. */
@@ -98,12 +98,12 @@ export class Store {
     return this.#read(keys, options);
   }
 
-  async #read<T>(keys: readonly string[], options: CallOptions, current = false): Promise<Map<string, Entry<T>>> {
+  async #read<T>(keys: readonly string[], options: CallOptions, needsQuorum = false): Promise<Map<string, Entry<T>>> {
     if (!Array.isArray(keys) || keys.includes("")) {
       throw new StoreError("invalid", "keys must be an array of non-empty strings");
     }
     if (!keys[0]) return new Map();
-    const { fields = {} } = await this.#call({ ...readRequest(keys), current }, options);
+    const { fields = {} } = await this.#call({ ...readRequest(keys), needsQuorum }, options);
     return new Map(pageOf<T>(fields).entries.map((entry) => [entry.key, entry]));
   }
 
@@ -115,7 +115,7 @@ export class Store {
     checkWriteOptions(key, options, OPTIONS.put);
     const { ttl, keepTtl, ifRevision } = options;
     if (keepTtl || ifRevision) return (await this.#writeOne({ key, value, ttl, keepTtl }, options))?.tag;
-    return (await this.#call(putRequest(key, value, options, this.#consistency(options)), options)).tag;
+    return (await this.#call(putRequest(key, value, options), options)).tag;
   }
 
   /** Sends one change as a transaction, which unlike a PUT or DELETE rejects fields that a node does not know. */
@@ -137,7 +137,7 @@ export class Store {
   async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
     checkWriteOptions(key, options, OPTIONS.delete);
     if (options.ifRevision) return (await this.#writeOne({ key, delete: true }, options))?.existed === true;
-    return !(await this.#call(deleteRequest(key, options, this.#consistency(options)), options)).code;
+    return !(await this.#call(deleteRequest(key, options), options)).code;
   }
 
   /**
@@ -167,7 +167,7 @@ export class Store {
     }
     checkWriteOptions(prefix, options, OPTIONS.write);
     let count = 0;
-    const list = (request: Request) => this.#call({ ...request, current: true }, options);
+    const list = (request: Request) => this.#call(request, options);
     for await (const { keys = [] } of listPages(list, prefix, false, {})) {
       for (let i = 0; i < keys.length; i += MAX_CHANGES) {
         const deletions = keys.slice(i, i + MAX_CHANGES).map((key) => ({ key: keyOf(key), delete: true }));
@@ -187,7 +187,7 @@ export class Store {
   }
 
   readonly #write: Write = async (changes, options, extra, timeoutMs) => {
-    const request = { ...transactionRequest(changes, options, this.#consistency(options)), ...extra };
+    const request = { ...transactionRequest(changes, options), ...extra };
     const { results = [], committed } = (await this.#call(request, options, timeoutMs)).fields ?? {};
     return results.map((result) => resultOf(result, committed));
   };
@@ -195,17 +195,25 @@ export class Store {
   /**
    * Reads keys from one snapshot, and writes the changes that `decide` returns if none of the keys has changed.
    *
-   * `decide` is called again after a conflict. If it throws, nothing is written. With the default consistency, the keys
-   * are then read again, linearizably if possible, and `decide` is called again if it has seen stale entries. A failed
-   * bound, or a failed condition on another key, fails the call with "not-met".
+   * `decide` is called again after a conflict. If it throws, nothing is written; with the consistency "available", it
+   * may have seen stale entries. A failed bound, or a failed condition on another key, fails the call with "not-met".
    */
   async transact<T = unknown>(
     keys: readonly string[], decide: Decide<T>, options: CallOptions = {},
   ): Promise<Result[]> {
     warnOfUnknown(options, OPTIONS.call);
-    const own = { signal: options.signal, consistency: this.#consistency(options) };
-    const readCurrent = () => this.#read<T>(keys, own, true);
-    return transact(this, keys, decide, own, own.consistency === "default" ? readCurrent : undefined);
+    return transact(this.#forCommand(), keys, decide, { signal: options.signal, consistency: options.consistency });
+  }
+
+  /** Returns the methods for a read-modify-write cycle, which needs a quorum with every setting. */
+  #forCommand() {
+    return {
+      getEntry: <T>(key: string, options: CallOptions) => this.#getEntry<T>(key, options, true),
+      read: <T>(keys: readonly string[], options: CallOptions) => this.#read<T>(keys, options, true),
+      put: this.put.bind(this),
+      delete: this.delete.bind(this),
+      write: this.write.bind(this),
+    };
   }
 
   /** Adds to a counter and returns the new value. */
@@ -233,21 +241,14 @@ export class Store {
   /**
    * Acquires a lease and renews it until it ends. Fails with "not-met" if it is already held.
    *
-   * While this session holds a lease, its reads with the default consistency are linearizable if possible, so they see
-   * what earlier holders have written. After the error "unknown", the client releases in the background any lease that
-   * it may have acquired.
+   * After the error "unknown", the client releases in the background any lease that it may have acquired.
    */
   async tryAcquire(key: string, holder: unknown, options: LeaseOptions): Promise<Lease> {
     warnOfUnknown(options, OPTIONS.lease);
     const { ttl, signal, changes } = options;
     this.#consistency(options); // it must be valid, although an acquisition is always a command
     const writers = { caller: this.#write, background: this.#leaseSession().#write };
-    const lease = await Lease.take(writers, key, holder, seconds(ttl), signal, changes);
-    if (!lease.signal.aborted) {
-      this.#session.leases++;
-      lease.signal.addEventListener("abort", () => this.#session.leases--);
-    }
-    return lease;
+    return Lease.take(writers, key, holder, seconds(ttl), signal, changes);
   }
 
   /**
@@ -256,14 +257,14 @@ export class Store {
    */
   async acquire(key: string, holder: unknown, options: LeaseOptions & { waitMs?: number }): Promise<Lease> {
     const { ttl, signal, waitMs = Infinity, changes = [] } = options;
-    const consistency = this.#consistency(options);
+    this.#consistency(options); // fail before the wait
     const tryAcquire = () => this.tryAcquire(key, holder, options);
     if (waitMs <= 0) return tryAcquire();
     encode(key, [{ key, lease: holder, ttl: seconds(ttl) }, ...changes].map(fieldsOf)); // fail before the wait
     const wait = new Scope(signal, waitMs);
     // The client's own timeout may be too short for a waiter to reach a second node.
     const send = (request: Request, until: AbortSignal) =>
-      this.#leaseSession().#call(request, { signal: until, consistency }, DEFAULT_TIMEOUT);
+      this.#leaseSession().#call(request, { signal: until, consistency: "available" }, DEFAULT_TIMEOUT);
     const waiter = new LeaseWaiter(send, key, wait.signal, signal);
     // If an attempt with an unknown outcome has acquired only the lease, it is released in the background.
     return waiter.acquire(tryAcquire, changes.length === 0).finally(() => wait.end());
@@ -280,7 +281,7 @@ export class Store {
    * Atomically replaces a value with the result of `change`, and returns the new value.
    *
    * `change` receives `undefined` if the key does not exist, and may return `undefined` to delete it. It
-   * is called again if another client writes the key first, or as in `transact`, if it has thrown on a stale value.
+   * is called again if another client writes the key first. Its exceptions are treated as in `transact`.
    * Without `ttl` or `keepTtl` the new value does not expire, except that an unchanged value keeps its expiry time.
    */
   async update<T>(
@@ -289,8 +290,7 @@ export class Store {
     options: UpdateOptions = {},
   ): Promise<T | undefined> {
     warnOfUnknown(options, OPTIONS.update);
-    const readCurrent = () => this.#getEntry<T>(key, options, true);
-    return update(this, key, change, options, this.#consistency(options) === "default" ? readCurrent : undefined);
+    return update(this.#forCommand(), key, change, options);
   }
 
   /** Yields the keys that start with `prefix`, in byte order. Each page is read at a different time. */
@@ -314,7 +314,7 @@ export class Store {
     for await (const page of this.pages<T>(prefix, options)) yield* page.entries;
   }
 
-  /** Like `entries`, but yields whole pages. Each is causally consistent unless it is torn. */
+  /** Like `entries`, but yields whole pages. Each is causally consistent. */
   async *pages<T = unknown>(prefix = "", options: ListOptions = {}): AsyncIterableIterator<Page<T>> {
     warnOfUnknown(options, OPTIONS.list);
     for await (const page of this.#pages(prefix, true, options)) yield pageOf(page);
@@ -325,7 +325,7 @@ export class Store {
     warnOfUnknown(options, OPTIONS.call);
     const { signal, consistency } = options;
     const first = await this.#pages(prefix, true, { signal, consistency }).next();
-    if (!first.done && !first.value.next && !first.value.torn) return pageOf<T>(first.value).entries;
+    if (!first.done && !first.value.next) return pageOf<T>(first.value).entries;
     const scope = new Scope(signal, this.#config.timeoutMs ?? DEFAULT_TIMEOUT);
     try {
       // The first step of a watch is a snapshot of any size.
@@ -353,17 +353,16 @@ export class Store {
     return listPages((request) => this.#call(request, options), prefix, values, options, delimiter);
   }
 
-  #consistency({ consistency = this.#config.consistency ?? "default" }: CallOptions): Consistency {
+  #consistency({ consistency = this.#config.consistency ?? "strong" }: CallOptions): Consistency {
     if (["strong", "default", "available"].includes(consistency)) return consistency;
-    const reason = `consistency must be "strong", "default" or "available", got ${JSON.stringify(consistency)}`;
+    const reason = `consistency must be "strong" or "available", got ${JSON.stringify(consistency)}`;
     throw new StoreError("invalid", reason);
   }
 
   async #call(
     request: Request, options: CallOptions, timeout = this.#config.timeoutMs ?? DEFAULT_TIMEOUT,
   ): Promise<Reply> {
-    const current = request.current || this.#session.leases > 0;
-    const full = { ...request, consistency: this.#consistency(options), current };
-    return call(this.#nodes, this.#session, full, options.signal, timeout, this.#config.onFallback);
+    const strong = this.#consistency(options) !== "available";
+    return call(this.#nodes, this.#session, { ...request, strong }, options.signal, timeout);
   }
 }

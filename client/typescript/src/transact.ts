@@ -1,5 +1,5 @@
 import { NO_TAG, type Change, type Result } from "./change.js";
-import { versionOf, type Entry } from "./entry.js";
+import type { Entry } from "./entry.js";
 import { hasCode, StoreError } from "./errors.js";
 import type { CallOptions } from "./options.js";
 import { MIN_BACKOFF } from "./policy.js";
@@ -15,31 +15,15 @@ interface TransactStore {
   write(changes: readonly Change[], options: CallOptions): Promise<Result[]>;
 }
 
-/**
- * Runs an optimistic read-modify-write transaction. If `decide` throws, `readCurrent` checks that it has not seen stale
- * entries. Without that function, every read is trusted.
- */
+/** Runs an optimistic read-modify-write transaction. */
 export async function transact<T>(
   store: TransactStore, keys: readonly string[], decide: Decide<T>, options: CallOptions,
-  readCurrent?: () => Promise<Map<string, Entry<T>>>,
 ): Promise<Result[]> {
-  const versionsOf = (read: Map<string, Entry<T>>) => keys.map((key) => versionOf(read.get(key))).join();
-  let current: Map<string, Entry<T>> | undefined; // a result of readCurrent that decide has yet to see
   for (let pause = 1; ; pause = Math.min(2 * pause, MIN_BACKOFF)) {
-    const read = current ?? (await store.read<T>(keys, options));
-    const recheck = current ? undefined : readCurrent;
-    current = undefined;
+    const read = await store.read<T>(keys, options);
     const tags = new Map<string, string | undefined>();
     for (const key of keys) tags.set(key, await tagOf(store, read.get(key), options));
-    const versions = versionsOf(read); // decide may modify its argument
-    let changes: readonly Change[];
-    try {
-      changes = await decide(read);
-    } catch (error) {
-      current = await recheck?.();
-      if (!current || versionsOf(current) === versions) throw error;
-      continue;
-    }
+    const changes = await decide(read);
     const checks = [...tags.keys()].filter((key) => !changes.some((c) => c.key === key)).map((key) => ({ key }));
     const guarded = [...changes, ...checks].map((c) => (tags.has(c.key) ? ifUnchanged(c, tags.get(c.key)) : c));
     try {

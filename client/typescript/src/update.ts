@@ -1,5 +1,5 @@
 import { NO_TAG } from "./change.js";
-import { versionOf, type Entry } from "./entry.js";
+import type { Entry } from "./entry.js";
 import { hasCode, StoreError } from "./errors.js";
 import { encode } from "./json.js";
 import type { CallOptions, DeleteOptions, PutOptions, UpdateOptions } from "./options.js";
@@ -11,31 +11,19 @@ interface UpdateStore {
   delete(key: string, options: DeleteOptions): Promise<unknown>;
 }
 
-/**
- * Replaces a value by compare-and-swap. If `change` throws, `readCurrent` checks that it has not seen a stale value.
- * Without that function, the first read is trusted.
- */
+/** Replaces a value by compare-and-swap. */
 export async function update<T>(
   store: UpdateStore, key: string, change: (old: T | undefined) => T | undefined | Promise<T | undefined>,
-  { ttl, keepTtl, signal, consistency }: UpdateOptions, readCurrent?: () => Promise<Entry<T> | undefined>,
+  { ttl, keepTtl, signal, consistency }: UpdateOptions,
 ): Promise<T | undefined> {
   const options = { signal, consistency };
-  let recheck = readCurrent;
-  for (let entry = await store.getEntry<T>(key, options); ; recheck = undefined) {
+  for (let entry = await store.getEntry<T>(key, options); ; ) {
     const tag = entry?.tag;
     if (entry && !tag) {
       throw new StoreError("invalid", "the response has no ETag header; check that no proxy drops it", key);
     }
     const old = entry?.expires && ttl === undefined ? encode(key, entry.value) : undefined;
-    let value: T | undefined;
-    try {
-      value = await change(entry?.value);
-    } catch (error) {
-      const current = recheck ? await recheck() : entry;
-      if (versionOf(current) === versionOf(entry)) throw error;
-      entry = current;
-      continue;
-    }
+    const value = await change(entry?.value);
     // A condition that never holds writes nothing, and the response contains the committed value.
     const keep = value === undefined ? !entry : encode(key, value) === old;
     try {

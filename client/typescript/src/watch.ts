@@ -111,11 +111,11 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
   }
 
   #prefersQuorum(): boolean {
-    return this.options.consistency !== "available" && !this.nodes.spansRegions("");
+    return this.options.consistency !== "available" && !this.nodes.multiRegion;
   }
 
   async *#run(): AsyncGenerator<WatchStep<T>, void> {
-    let route = new Router(this.nodes, "", this.signal);
+    let route = new Router(this.nodes, "");
     for (;;) {
       const configError = this.nodes.checkConfig();
       if (configError) throw configError;
@@ -138,7 +138,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
         this.#stall.recordFailure(node.base, end.reason ?? "", end.fields !== undefined);
         route.recordFailure(node, "rejected", began);
         if (progressed) {
-          route = new Router(this.nodes, "", this.signal); // start over, with the shortest pause
+          route = new Router(this.nodes, ""); // start over, with the shortest pause
           break;
         }
       }
@@ -175,7 +175,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
   /** Returns a stream from a node that has the quorum that `from` lacks, or undefined if none begins in time. */
   async #findQuorum(from: Node): Promise<Stream<T> | undefined> {
     const began = now();
-    const search = new Router(this.nodes, "", this.signal);
+    const search = new Router(this.nodes, "");
     search.startRound("fresher");
     search.tried.push(from);
     search.recordFailure(from, "no-quorum", began);
@@ -188,7 +188,10 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
       if (!first.done && !first.value.noQuorum) return stream;
       stream.scope.end();
       // Another failure is not held against the node, which may be waiting for a write that only `from` has.
-      if (!first.done) search.recordFailure(node, "no-quorum", began, node.dropConnection());
+      if (first.done) continue;
+      search.recordFailure(node, "no-quorum", began);
+      // An attempt on an old connection does not count, because all of those may lead to the same node.
+      if (search.tried.indexOf(node) < search.tried.length - 1 && node.dropConnection()) search.tried.pop();
     }
     return undefined;
   }

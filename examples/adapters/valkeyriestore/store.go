@@ -52,7 +52,7 @@ func (s *Store) Close() error {
 // forRead makes a read causal instead of linearizable if its options allow that.
 func forRead(ctx context.Context, opts *store.ReadOptions) context.Context {
 	if opts != nil && !opts.Consistent {
-		return client.WithConsistency(ctx, client.Default)
+		return client.WithConsistency(ctx, client.Available)
 	}
 	return ctx
 }

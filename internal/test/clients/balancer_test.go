@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
@@ -51,57 +50,21 @@ func testBalancer(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	var target atomic.Pointer[storetest.Node]
 	target.Store(store.Nodes[0])
-	var clients [3]remote
+	var clients [2]remote
 	for i := range clients {
 		clients[i] = d.openPinned(fmt.Sprint(i), 30, newBalancer(t, &target))
 		clients[i].do("put", "login", "ada", object{"replicas": "all"}).succeeds()
 	}
 	store.Partition(store.Nodes[0])
 	awaitAlone(t, store.Nodes[0])
-	d.openPinned("direct", 30, store.Nodes[1].Address).do("delete", "login", strong).returns(true)
+	d.openPinned("direct", 30, store.Nodes[1].Address).do("delete", "login").returns(true)
 	for _, c := range clients {
 		c.do("get", "login", available).returns("ada")
 	}
 	target.Store(store.Nodes[1])
 
 	clients[0].do("put", "k", 1).succeeds()
-	clients[0].do("fallbacks").returns(list{})
-	clients[1].do("put", "k", 2, strong).succeeds()
-	await(t, "a read leaves the isolated node", func() bool { return clients[2].do("get", "login").is("absent") })
-}
-
-// testBalancerAcrossRegions gives the first three attempts of a write to an isolated node of a shard that spans
-// regions. The write must find the quorum behind the same address.
-func testBalancerAcrossRegions(t *testing.T, d *driver) {
-	cluster := startNearCluster(t, 0)
-	cluster.spansRegions.Store(true)
-	balancer := cluster.near
-	c := d.openPinned("a", 30, balancer.url)
-	c.do("add", "n", 1).returns(1)
-	// A copy of the client has used the next key of its stream, which only the quorum can report.
-	stream, number := splitStreamKey(t, balancer.ids()[0])
-	_, err := cluster.other.Client().Add(t.Context(), "n", 1, client.IdempotencyKey(fmt.Sprint(stream, ".", number+1)))
-	must(t, err)
-	cluster.isolateNear(t)
-	route := func(n int64, w http.ResponseWriter, r *http.Request) {
-		if n <= 3 {
-			proxyTo(balancer.node, w, r)
-		} else {
-			proxyTo(cluster.other, w, r)
-		}
-	}
-	direct := d.openPinned("b", 30, cluster.other.Address)
-
-	balancer.set(route)
-	c.do("add", "n", 1).returns(3)
-	c.do("fallbacks").returns(list{})
-	direct.do("get", "n", strong).returns(3)
-
-	c = d.openPinned("c", 30, balancer.url) // it does not know of the refusals
-	balancer.set(route)
-	c.do("write", list{object{"key": "x", "value": 1}, object{"key": "y", "value": 2}}).succeeds()
-	c.do("fallbacks").returns(list{})
-	direct.do("get", "y", strong).returns(2)
+	clients[1].do("get", "login").returns("absent")
 }
 
 // testSlowNode delays every response of the only node for longer than a probe or a discovery waits.
@@ -119,7 +82,7 @@ func testSlowNode(t *testing.T, d *driver) {
 	t.Cleanup(server.Close)
 	c := d.openPinned("a", 30, server.URL)
 	c.do("put", "k", 1).succeeds()
-	c.do("get", "k", strong).returns(1)
+	c.do("get", "k").returns(1)
 	if n := writes.Load(); n != 1 {
 		t.Errorf("the write was sent %d times, want once", n)
 	}

@@ -9,27 +9,31 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
 	"github.com/sequitur-kv/sequitur/core"
 )
 
-var (
-	strong    = object{"consistency": "strong"}
-	available = object{"consistency": "available"}
-)
+var available = object{"consistency": "available"}
 
 // testSettings checks the requests of each setting, for a client and for a single call.
 func testSettings(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
 	values := list{object{"key": "x", "value": 1}, object{"key": "y", "delete": true}}
-	commands := []list{{"put", "k", 1}, {"get", "k"}, {"read", list{"k"}}, {"keys", "k"}, {"delete", "k"}, {"add", "n", 1}, {"committed", values}}
+	commands := []list{
+		{"put", "k", 1}, {"get", "k"}, {"read", list{"k"}}, {"keys", "k"}, {"delete", "k"}, {"add", "n", 1}, {"committed", values},
+		{"delete prefix", "x"},
+	}
+	requests := func(read, write string) []string {
+		return []string{write, read, read, read, write, write, write, read, write}
+	}
 	for setting, want := range map[string][]string{
-		"strong":    {"id1 quorum", "none quorum", "none quorum", "none quorum", "id1 quorum", "id1 quorum", "id1 quorum"},
-		"default":   {"id1", "none", "none", "none", "id1", "id1", "id1"},
-		"available": {"id1 w=1", "none", "none", "none", "id1 w=1", "none", "none w=1"},
+		"strong":    requests("none quorum", "id1 quorum"),
+		"default":   requests("none quorum", "id1 quorum"),
+		"available": requests("none", "none w=1"),
 	} {
-		other := map[string]string{"strong": "available", "default": "strong", "available": "strong"}[setting]
+		other := map[string]string{"strong": "available", "default": "available", "available": "strong"}[setting]
 		for ofClient, ofCall := range map[string]object{setting: {}, other: {"consistency": setting}} {
 			c := d.open("a", object{"discover": false, "consistency": ofClient}, f.url)
 			var got []string
@@ -41,7 +45,6 @@ func testSettings(t *testing.T, d *driver) {
 			if !slices.Equal(got, want) {
 				t.Errorf("a %s client with the options %v has sent %q, want %q", ofClient, ofCall, got, want)
 			}
-			c.do("fallbacks").returns(list{})
 		}
 	}
 	remote{d, "b"}.do("open", list{f.url}, object{"consistency": "eventual"}).fails("invalid")
@@ -117,7 +120,7 @@ func testPutOnce(t *testing.T, d *driver) {
 		store.Partition(away)
 		recordResponse(away, r)
 		var value string
-		if _, err := away.Client().Get(t.Context(), "order", &value); err != nil {
+		if _, err := away.Client().Get(client.WithConsistency(t.Context(), client.Available), "order", &value); err != nil {
 			t.Error(err)
 		}
 		visible.Store(value == "paid")
@@ -128,27 +131,24 @@ func testPutOnce(t *testing.T, d *driver) {
 	})
 	c.do("put", "order", "paid").succeeds()
 	if visible.Load() {
-		other.do("get", "order", strong).returns("canceled")
+		other.do("get", "order").returns("canceled")
 	} else {
-		other.do("get", "order", strong).returns("paid")
+		other.do("get", "order").returns("paid")
 	}
 }
 
-// testCrashInPair stops either node of a shard of two, one of which is the leader. All calls that need no quorum must
-// work right away, and then be fast.
+// testCrashInPair kills or hangs one node of a shard of two. Causal calls must move to the other, and then be fast.
 func testCrashInPair(t *testing.T, d *driver) {
-	for name, crash := range map[string]func([]*storetest.Node){
-		"first dies": func(n []*storetest.Node) { n[0].Kill() }, "second dies": func(n []*storetest.Node) { n[1].Kill() },
-		"first hangs": func(n []*storetest.Node) { n[0].Hang() },
-	} {
+	for name, crash := range map[string]func(*storetest.Node){"dies": (*storetest.Node).Kill, "hangs": (*storetest.Node).Hang} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			store := storetest.Start(t, 2, 1)
-			c := newDriver(t, d.command).open("a", object{}, store.Addresses()...)
+			c := newDriver(t, d.command).open("a", available, store.Addresses()...)
 			c.do("put", "k", 0, object{"replicas": "all"}).succeeds()
-			crash(store.Nodes)
-			c.do("put", "k", 1).succeeds()
-			c.do("fallbacks").returns(list{"k"})
+			crash(store.Nodes[0])
+			if o := c.do("put", "k", 1); o.Error != "unknown" { // it may have been sent to that node
+				o.succeeds()
+			}
 
 			const rounds = 10
 			begin := time.Now()
@@ -159,106 +159,68 @@ func testCrashInPair(t *testing.T, d *driver) {
 				c.do("insert", "s", i).succeeds()
 				c.do("committed", list{object{"key": "x", "value": i}, object{"key": "y", "value": i}}, object{}).returns(list{false, false})
 				c.do("delete", "k").returns(true)
-				c.do("increment existing", "k").returns("refused")
-				c.do("fallbacks").returns(list{"k", "n", "s", "x", "k"})
 			}
 			if took := time.Since(begin); took > rounds*time.Second {
 				t.Errorf("%d rounds took %v, so calls wait for the node that is down", rounds, took)
 			}
-			store.Heal()
-			await(t, "writes are commands again", func() bool {
-				c.do("put", "k", 2).succeeds()
-				return c.do("fallbacks").is(list{})
-			})
 		})
 	}
 }
 
-// testNoKeyAfterIsolation sends a write without an idempotency key to a node that has not noticed yet that it has lost
-// its quorum. The write must fall back, although it must not be repeated while there is a quorum.
-func testNoKeyAfterIsolation(t *testing.T, d *driver) {
-	store, noKey := storetest.Start(t, 2, 1), object{"id": false}
+// testNoQuorum stops one of a shard's two replicas. An error must name the setting available only if that would help.
+func testNoQuorum(t *testing.T, d *driver) {
+	store := storetest.Start(t, 2, 1)
 	node := store.Nodes[0]
-	f := newFaultProxy(t, node)
-	c := d.openPinned("a", 20, f.url)
-	c.do("put", "k", 0, object{"replicas": "all"}).succeeds()
-	f.interceptNext(node, rejection(http.StatusServiceUnavailable, "unknown", ""))
-	c.do("put", "k", 1, noKey).fails("unknown")
-	c.do("get", "k").returns(0)
+	patient := d.openPinned("a", 20, node.Address)
+	patient.do("put", "guarded", 1, object{"ifAbsent": true, "replicas": "all"}).succeeds()
+	store.Nodes[1].Stop()
+	awaitAlone(t, node)
 
-	// Whether a real node reports an unknown outcome first depends on its role, so the proxy does it here.
-	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
-		switch {
-		case n == 1:
-			rejection(http.StatusServiceUnavailable, "unknown", "")(w, r)
-		case r.URL.Query().Has("quorum") || r.Header.Get("If-Match") != "": // a command or a probe
-			rejection(http.StatusServiceUnavailable, "unavailable", "quorum")(w, r)
-		default:
-			proxyTo(node, w, r)
+	advice := `; for a causal call, which needs no quorum, use consistency="available"`
+	if d.isGo() {
+		advice = "; for a causal call, which needs no quorum, use client.Available"
+	} else if d.isTypeScript() {
+		advice = strings.Replace(advice, "=", ": ", 1)
+	}
+	c := d.openPinned("b", 0.5, node.Address)
+	for _, test := range []struct {
+		command list
+		advice  string
+	}{
+		{list{"get", "k"}, advice},
+		{list{"keys", ""}, advice},
+		{list{"put", "k", 1}, advice},
+		{list{"add", "n", 1}, advice},
+		{list{"put", "k", 1, object{"ifAbsent": true}}, ""},
+		{list{"update", "k", 1}, ""},
+		{list{"put", "k", 1, object{"consistency": "available", "quorum": true}}, ""},
+		{list{"put", "k", 1, object{"consistency": "available", "id": "own"}}, ""},
+		{list{"put", "guarded", 2, available}, "; the key takes only commands, which need a quorum"},
+	} {
+		var o outcome
+		await(t, "a node's refusal ends the call", func() bool { // the timeout may expire during an attempt
+			o = c.do(test.command...)
+			return o.Error == "" || o.Error == "unavailable" && strings.Contains(o.Text, "more than half")
+		})
+		if o.fails("unavailable").wantMessage(test.advice); test.advice != advice && strings.Contains(o.Text, "causal call") {
+			t.Errorf("%s: %s; the setting available would not help", o.command, o.Text)
 		}
-	})
-	other := d.openPinned("b", 20, f.url)
-	other.do("put", "other", 1, noKey).succeeds()
-	other.do("fallbacks").returns(list{"other"})
-
-	f.routeTo(node)
-	store.Partition(node)
-	c.do("put", "k", 2, noKey).succeeds()
-	c.do("fallbacks").returns(list{"k"})
-	store.Heal()
-	c.do("add", "k", 0, strong).returns(2)
+	}
+	patient.do("read", list{"k", "n", "guarded"}, available).returns(object{"guarded": 1})
 }
 
-// testMultiRegion checks that the default setting stays in the client's region, even if that is cut off.
+// testMultiRegion checks that calls are strong also if their shard spans regions.
 func testMultiRegion(t *testing.T, d *driver) {
 	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "west/a", "west/b")
 	east, c := sites[0], d.openAt("east/a", sites)
-	first := d.openAt("east/b", sites[:1])
-	first.do("put", "k", 0).succeeds()
-	east.wantAttempts(t, "id1 w=1")
 	c.awaitUse(east)
-	for _, s := range sites {
-		s.routeTo(s.node)
-	}
+	east.routeTo(east.node)
 	c.do("put", "k", 1).succeeds()
-	c.do("delete", "k").returns(true)
-	c.do("put", "k", 2, strong).succeeds()
-	c.do("fallbacks").returns(list{})
-	east.wantAttempts(t, "id1 w=1", "id2 w=1", "id3")
-
-	sites[1].silent.Store(true)
-	sites[2].silent.Store(true)
-	east.set(func(_ int64, w http.ResponseWriter, r *http.Request) { // as if the link between the regions were down
-		if r.Header.Get(idHeader) != "" && !r.URL.Query().Has("w") {
-			rejection(http.StatusServiceUnavailable, "unavailable", "quorum")(w, r)
-			return
-		}
-		proxyTo(east.node, w, r)
-	})
-	c.do("add", "n", 1).returns(1)
-	c.do("put", "k", 3).succeeds()
-	refusals := 12 // the proxy could be a load balancer
-	if d.isTypeScript() {
-		// It adds one for each spare connection: at most those of a discovery, a probe and the search for a detour.
-		east.wantRequests(t, refusals+2, refusals+2+3)
-		refusals = len(east.attempts()) - 2
+	c.do("get", "k").returns(1)
+	c.do("put", "k", 2, available).succeeds()
+	if got, want := slices.Compact(east.attemptsWithQuorum()), []string{"id1 quorum", "none quorum", "none w=1"}; !slices.Equal(got, want) {
+		t.Errorf("the client has sent %q, want %q", got, want)
 	}
-	east.wantAttempts(t, append(slices.Repeat([]string{"id1"}, refusals), "none", "id2 w=1")...)
-	sites[1].wantAttempts(t)
-	sites[2].wantAttempts(t)
-
-	await(t, "a read stays in the region", func() bool { // a slow one is also sent to another node
-		east.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Sequitur-Quorum", "none")
-			proxyTo(east.node, w, r)
-		})
-		for _, s := range sites[1:] {
-			s.routeTo(s.node)
-		}
-		reader := c.session("reader", "")
-		reader.do("get", "k").succeeds()
-		return len(sites[1].attempts())+len(sites[2].attempts()) == 0 && reader.do("seen").text() != ""
-	})
 }
 
 // testUnconfirmedRead has a proxy that drops quorum=true. A strong read must not return the causal result.
@@ -273,7 +235,7 @@ func testUnconfirmedRead(t *testing.T, d *driver) {
 	})
 	d.openPinned("c", 20, intact.url).do("put", "k", 1).succeeds()
 	hasty := d.openPinned("a", 1, dropping.url)
-	for _, command := range []list{{"get", "k", strong}, {"get", "missing", strong}, {"read", list{"k"}, strong}, {"keys", "k", strong}} {
+	for _, command := range []list{{"get", "k"}, {"get", "missing"}, {"read", list{"k"}}, {"keys", "k"}} {
 		hasty.timesOutWith("no quorum has confirmed", command...)
 		for range 4 { // some of these clients prefer the dropping proxy
 			d.openPinned("b", 20, dropping.url, intact.url).do(command...).succeeds()

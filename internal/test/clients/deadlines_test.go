@@ -42,7 +42,6 @@ func testReleaseOnClose(t *testing.T, d *driver) {
 	c.do("add", "n", 1).returns(1)
 	c.do("add", "n", 1).returns(2)
 	c.do("write", list{object{"key": "p", "add": 1}, object{"key": "q", "add": 1}}).succeeds()
-	c.do("put", "plain", 1, object{"consistency": "available"}).succeeds()
 	c.do("close").succeeds()
 	awaitNoRecords(t, node)
 	if body := recordResponse(node, <-copies).Body.String(); !strings.Contains(body, `"code":"unknown"`) {

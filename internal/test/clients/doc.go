@@ -21,7 +21,7 @@
 //	slots_test.go         a case: the streams of idempotency keys follow the cluster's slots
 //	shared_stream_test.go a case: a copy of the process continues the client's streams
 //	deadlines_test.go     cases: deadlines, and releasing idempotency records
-//	lost_writes_test.go   cases: lost responses to a fallback and to an acquisition
+//	lost_writes_test.go   a case: a lost acquisition
 //	transactions_test.go  cases: counters, sets, transactions, leases
 //	watch_test.go         cases: watches
 //	watch_options_test.go cases: watches of named keys, positions, isolated nodes and stalls
@@ -30,10 +30,9 @@
 //	lease_queue_test.go   cases: waiting for a lease, and changes together with a lease
 //	regions_test.go       cases: the nearest node, and w=local
 //	leader_test.go        cases: commands go to the leader, unless there is a reason to avoid it
-//	consistency_test.go   cases: the consistency settings, and the fallback to plain writes
+//	consistency_test.go   cases: the consistency settings
 //	isolation_test.go     cases: nodes that are isolated or lag; leases that survive them
 //	balancer_test.go      cases: a TCP load balancer; a slow node
-//	detour_test.go        a case: an isolated node of a shard that spans regions
 //	ranges_test.go        cases: ranges, many keys, Touch and KeepTTL, cookies
 //	revisions_test.go     cases: revisions, previous values, bytes, directories
 //	examples_test.go      a case that runs the examples while nodes are killed

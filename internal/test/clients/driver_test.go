@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,7 +24,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"read your writes": testReadYourWrites, "concurrent calls": testConcurrentCalls,
 	"node dies": testNodeDies, "node hangs": testNodeHangs, "answer cut off": testTruncatedResponse,
 	"late write": testLateWrite, "refusals": testRejectedWrites, "took effect": testTookEffect,
-	"lost answers": testLostResponses, "plain write": testPlainWrite, "own id": testCallerID, "hang after a write": testHangAfterWrite,
+	"lost answers": testLostResponses, "causal write": testCausalWrite, "own id": testCallerID, "hang after a write": testHangAfterWrite,
 	"stays unknown": testStaysUnknown, "majority gone": testMajorityGone, "window": testWindow,
 	"partition": testPartition, "require quorum": testRequireQuorum,
 	"counters and sets": testCountersAndSets, "several keys": testTransactions, "lease": testLease, "lease cut off": testLeaseCutOff,
@@ -47,16 +48,16 @@ var cases = map[string]func(*testing.T, *driver){
 	"watch at a foreign node": testWatchAtForeignNode, "reused before first contact": testReusedBeforeFirstContact,
 	"settings": testSettings, "streams": testStreams, "delete beside swap": testDeleteBesideSwap, "put once": testPutOnce,
 	"crash in pair": testCrashInPair, "multi-region": testMultiRegion, "unconfirmed read": testUnconfirmedRead,
-	"balancer": testBalancer, "balancer across regions": testBalancerAcrossRegions,
+	"balancer":  testBalancer,
 	"slow node": testSlowNode, "smaller cluster": testSmallerCluster,
-	"detour": testDetour, "proxy without readiness": testProxyWithoutReadiness, "many lost responses": testManyLostResponses,
-	"isolated node": testIsolatedNode, "read under lease": testReadUnderLease, "stale refusal": testStaleRefusal,
+	"proxy without readiness": testProxyWithoutReadiness, "many lost responses": testManyLostResponses,
+	"isolated node": testIsolatedNode, "stale refusal": testStaleRefusal,
 	"lease survives node": testLeaseSurvivesNode, "abandoned acquire": testAbandonedAcquire,
 	"ranges": testRanges, "delete prefix": testDeletePrefix, "read many keys": testReadManyKeys,
 	"touch and keep ttl": testTouchAndKeepTTL, "cookie middleware": testCookieMiddleware,
-	"no key after isolation": testNoKeyAfterIsolation, "streams by slot": testStreamsBySlot,
+	"no quorum": testNoQuorum, "streams by slot": testStreamsBySlot,
 	"shared stream": testSharedStream, "release on close": testReleaseOnClose, "end of stream": testEndOfStream, "late attempt": testLateAttempt,
-	"lost fallback": testLostFallback, "lost acquire": testLostAcquire, "leader": testLeader, "bad leader": testBadLeader,
+	"lost acquire": testLostAcquire, "leader": testLeader, "bad leader": testBadLeader,
 	"revisions": testRevisions, "previous value": testPreviousValue, "bytes": testBytes, "directory": testDirectory,
 	"no weaker write": testNoWeakerWrite, "proxy without node": testProxyWithoutNode,
 }
@@ -98,9 +99,16 @@ func TestTypeScript(t *testing.T) {
 	runCases(t, map[string]func(*testing.T, *driver){"unknown condition": testUnknownCondition, "abort reason": testAbortReason}, command)
 }
 
-// python returns the command that runs a script in testdata.
+// interpreter returns the path of Python. The name in PATH may be a wrapper script, which is slow to start.
+var interpreter = sync.OnceValue(func() string {
+	name := cmp.Or(os.Getenv("PYTHON"), "python3")
+	path, _ := exec.Command(name, "-S", "-c", "import sys; print(sys.executable)").Output() // the first driver reports an error
+	return cmp.Or(strings.TrimSpace(string(path)), name)
+})
+
+// python returns the command that runs a script in testdata. All drivers share the compiled modules.
 func python(script string) []string {
-	return []string{cmp.Or(os.Getenv("PYTHON"), "python3"), "-B", "-S", "-X", "dev", "testdata/" + script}
+	return []string{interpreter(), "-S", "-X", "dev", "-X", "pycache_prefix=" + root + "/bin/pycache", "testdata/" + script}
 }
 
 // typeScript compiles the package and the examples, puts the package where a package manager would, and returns the

@@ -27,8 +27,6 @@ type faultProxy struct {
 	edit   atomic.Pointer[func(object)] // if set, changes the status that the node reports
 	lags   atomic.Bool                  // if set, all responses say that the node lags
 
-	silent atomic.Bool // if set, only requests on keys get a response
-
 	lagReported atomic.Bool // a response has reported the lag
 
 	mu       sync.Mutex
@@ -54,11 +52,9 @@ func newFaultProxy(t *testing.T, node *storetest.Node) *faultProxy {
 			f.lagReported.Store(true)
 		}
 		switch edit := f.edit.Load(); {
-		case f.silent.Load() && !strings.HasPrefix(r.URL.Path, "/key-value-store"):
-			<-r.Context().Done()
 		case strings.HasPrefix(r.URL.Path, "/key-value-store"):
 			f.mu.Lock()
-			f.requests = append(f.requests, request{r.Header.Get(idHeader), r.URL.Query().Get("w"), r.URL.Query().Has("quorum")})
+			f.requests = append(f.requests, request{r.Header.Get(idHeader), r.URL.Query().Get("w"), r.URL.Query().Get("quorum") == "true"})
 			n := len(f.requests)
 			f.mu.Unlock()
 			(*f.handle.Load())(int64(n), w, r)

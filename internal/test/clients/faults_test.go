@@ -44,16 +44,16 @@ func testNodeDies(t *testing.T, d *driver) {
 func testNodeHangs(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	c := openAndDiscover(d, store)
-	pinned := d.openPinned("b", 600, store.Nodes[0].Address) // it must give up after half of a plain write's idempotency window
+	pinned := d.openPinned("b", 8, store.Nodes[0].Address)
 	pinned.do("put", "k", 0, object{"replicas": "all"}).succeeds()
 	store.Nodes[0].Hang()
 	store.Nodes[1].Hang()
 	// The write comes first: a client that has noticed the hang does not send it, and retries until its timeout.
 	pinned.do("put", "k", 1, available).fails("unknown")
-	c.do("get", "k").returns(0)
+	c.do("get", "k", available).returns(0)
 	store.Nodes[1].Resume()
 	store.Nodes[2].Hang()
-	c.do("get", "k").returns(0)
+	c.do("get", "k", available).returns(0)
 }
 
 func testTruncatedResponse(t *testing.T, d *driver) {

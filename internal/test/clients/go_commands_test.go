@@ -38,7 +38,7 @@ func (s *goSession) run(ctx context.Context, command arguments) (any, error) {
 func (s *goSession) runSession(ctx context.Context, command string, a arguments) (result any, err error) {
 	switch command {
 	case "session":
-		s.driver.sessions[a.text(0)] = &goSession{Store: s.Store, driver: s.driver, fallbacks: s.fallbacks, ctx: client.WithSession(ctx, a.text(1))}
+		s.driver.sessions[a.text(0)] = &goSession{Store: s.Store, driver: s.driver, ctx: client.WithSession(ctx, a.text(1))}
 	case "seen":
 		result = client.SessionState(ctx)
 	case "merge":
@@ -51,8 +51,6 @@ func (s *goSession) runSession(ctx context.Context, command string, a arguments)
 			n++
 		}
 		result = n
-	case "fallbacks":
-		result = s.fallbacks.drain()
 	case "serve", "serve cookies":
 		middleware := client.Handler
 		if command == "serve cookies" {
@@ -133,8 +131,6 @@ func (s *goSession) runRead(ctx context.Context, command string, a arguments) (r
 		return collect(s.RangeKeys(ctx, a.keyRange()), func(key string) any { return key })
 	case "entries":
 		return collect(s.RangeEntries(ctx, a.keyRange()), shown)
-	case "torn":
-		return collect(s.Pages(ctx, a.text(0)), func(page client.Page) any { return page.Torn })
 	case "snapshot":
 		entries, err := s.Snapshot(ctx, a.text(0))
 		all := list{}

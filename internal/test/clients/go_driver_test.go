@@ -44,7 +44,6 @@ type goSession struct {
 	driver    *goDriver
 	ctx       context.Context
 	transport *goTransport
-	fallbacks *callbackLog
 	lease     *client.Lease
 	watcher   *client.Watcher
 	stalls    *callbackLog
@@ -101,39 +100,38 @@ func (g *goDriver) open(name string, nodes []string, config object) error {
 	zone, _ := config["zone"].(string)
 	region, _ := config["region"].(string)
 	consistency, _ := config["consistency"].(string)
-	fallbacks := new(callbackLog)
 	g.t.Cleanup(transport.CloseIdleConnections)
 	store, err := client.New(client.Config{
 		Nodes: nodes, Secret: secret, Transport: transport.asHTTPTransport(), Patience: seconds(config["timeout"]), Zone: zone, Region: region,
-		Consistency: client.Consistency(consistency), OnFallback: fallbacks.add,
+		Consistency: client.Consistency(consistency),
 	})
 	if err != nil {
 		return &client.Error{Code: client.Invalid, Reason: err.Error()}
 	}
 	g.t.Cleanup(store.Close)
-	g.sessions[name] = &goSession{Store: store, driver: g, ctx: client.WithSession(g.ctx), transport: transport, fallbacks: fallbacks}
+	g.sessions[name] = &goSession{Store: store, driver: g, ctx: client.WithSession(g.ctx), transport: transport}
 	return nil
 }
 
-// callbackLog collects the keys or reasons that a callback has received.
+// callbackLog collects the reasons that a callback has received.
 type callbackLog struct {
-	mu   sync.Mutex
-	keys list
+	mu      sync.Mutex
+	reasons list
 }
 
-func (l *callbackLog) add(key string) {
+func (l *callbackLog) add(reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.keys = append(l.keys, key)
+	l.reasons = append(l.reasons, reason)
 }
 
-// drain returns the keys since its previous call.
+// drain returns the reasons since its previous call.
 func (l *callbackLog) drain() list {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	keys := append(list{}, l.keys...)
-	l.keys = nil
-	return keys
+	reasons := append(list{}, l.reasons...)
+	l.reasons = nil
+	return reasons
 }
 
 // goTransport wraps the client's built-in transport, and records which nodes have responded.

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
@@ -41,36 +40,38 @@ func testLostResponses(t *testing.T, d *driver) {
 	c.do("entries", "").returns(list{entry("m", 2, false), entry("n", 1, false)})
 }
 
-// testPlainWrite lets another client write between a lost response and the retry. The retry must not overwrite that
-// write.
-func testPlainWrite(t *testing.T, d *driver) {
-	node := storetest.New(t).Nodes[0]
+// testCausalWrite checks that a causal write is retried after a rejection, but never after an unknown outcome.
+func testCausalWrite(t *testing.T, d *driver) {
+	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
 	c := d.open("a", object{"discover": false, "consistency": "available"}, f.url)
-	var until atomic.Value
-	f.set(func(n int64, w http.ResponseWriter, r *http.Request) {
-		if n == 1 {
-			until.Store(r.URL.Query().Get("until"))
-			cutOff(node, -1)(w, r)
-		}
-		if late, err := time.Parse(time.RFC3339, until.Load().(string)); err != nil || time.Now().Before(late) {
-			t.Errorf("the repetition comes before %v (%v)", late, err)
-		}
-		if err := node.Client().Put(r.Context(), "k", "later", client.WaitForAllReplicas()); err != nil {
-			t.Error(err)
-		}
-		proxyTo(node, w, r)
-	})
-	c.do("put", "k", "first").succeeds()
-	f.wantAttempts(t, "id1 w=1", "id1")
-	c.do("get", "k").returns("later")
+	f.interceptNext(node, rejection(http.StatusServiceUnavailable, "unavailable", ""))
+	c.do("put", "k", 1).succeeds()
+	f.wantAttempts(t, "none w=1", "none w=1")
+
+	f.interceptNext(node, cutOff(node, -1))
+	c.do("put", "k", 2).fails("unknown")
+	f.wantAttempts(t, "none w=1")
+	for _, command := range []list{{"add", "n", 1}, {"delete prefix", "k"}} {
+		var writes atomic.Int64
+		f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodGet && writes.Add(1) == 1 {
+				rejection(http.StatusServiceUnavailable, "unknown", "")(w, r)
+			} else {
+				proxyTo(node, w, r)
+			}
+		})
+		c.do(command...).fails("unknown")
+	}
 
 	f.routeTo(node)
-	c.do("put", "k", 1, object{"replicas": "all"}).succeeds()
-	c.do("put", "k", 2, object{"id": false}).succeeds()
+	c.do("committed", list{object{"key": "x", "value": 1}, object{"key": "y", "value": 1}}, object{"replicas": "all"}).returns(list{false, false})
 	c.do("put", "k", 3, object{"id": "own"}).succeeds()
-	c.do("delete", "k").returns(true)
-	f.wantAttempts(t, "id1 w=all", "none", "id2", "id3 w=1")
+	c.do("put", "k", 4, object{"ifMatch": "*"}).succeeds()
+	c.do("add", "n", 1, object{"max": 1}).returns(1)
+	if got, want := f.attemptsWithQuorum(), []string{"none w=all", "id1 quorum", "id2 quorum", "id3 quorum"}; !slices.Equal(got, want) {
+		t.Errorf("the client has sent %q, want %q", got, want)
+	}
 }
 
 func testCallerID(t *testing.T, d *driver) {
@@ -173,7 +174,7 @@ func testMajorityGone(t *testing.T, d *driver) {
 	})
 	c := d.openPinned("a", 600, f.url)
 	c.do("add", "n", 1).fails("unknown")
-	c.do("get", "n").returns(1)
+	c.do("get", "n", available).returns(1)
 }
 
 // testManyLostResponses loses responses for longer than a client waits for a quorum. No node reports a missing one, so
@@ -224,46 +225,21 @@ func testUnsupportedNode(t *testing.T, d *driver) {
 	f.wantAttempts(t)
 }
 
-// testPartition writes on both sides of a partition. The minority side must accept every write that does not
-// inherently need a quorum.
+// testPartition makes causal writes on both sides of a partition.
 func testPartition(t *testing.T, d *driver) {
-	store := storetest.New(t)
-	f := newFaultProxy(t, store.Nodes[0])
-	small, large := d.openPinned("a", 20, f.url), d.openPinned("b", 30, store.Nodes[1].Address)
+	store, config := storetest.New(t), object{"discover": false, "consistency": "available"}
+	small, large := d.open("a", config, store.Nodes[0].Address), d.open("b", config, store.Nodes[1].Address)
 	small.do("add", "n", 1, object{"replicas": "all"}).returns(1)
 	store.Partition(store.Nodes[0])
 	awaitAlone(t, store.Nodes[0])
 
-	f.routeTo(store.Nodes[0])
 	small.do("put", "k", 1).succeeds()
 	small.do("add", "n", 10).returns(11)
 	small.do("insert", "s", "tea").succeeds()
 	small.do("write", list{object{"key": "x", "value": 1}, object{"key": "k", "delete": true}}).succeeds()
-	// A single address may be tried several times before the fallback.
-	if got, want := slices.Compact(f.attempts()), []string{"id1", "id1 w=1", "id2", "none", "id3", "none", "id4", "none"}; !slices.Equal(got, want) {
-		t.Errorf("the client has sent %q, want %q", got, want)
-	}
-	small.do("fallbacks").returns(list{"k", "n", "s", "x"})
-
-	hasty := d.openPinned("c", 2, f.url)
-	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(idHeader) == "" {
-			t.Error("a write that needs a quorum has dropped its id")
-		}
-		proxyTo(store.Nodes[0], w, r)
-	})
-	for _, command := range []list{
-		{"add", "n", 1, object{"max": 100}}, {"add", "n", 1, object{"id": "own"}}, {"put", "y", 1, object{"ifAbsent": true}},
-		{"write", list{object{"key": "n", "add": 1}, object{"key": "y", "value": 1}}},
-	} {
-		if o := hasty.do(command...); o.Error != "unknown" { // the timeout may expire during an attempt
-			o.fails("unavailable")
-		}
-	}
-
 	large.do("add", "n", 100).returns(101)
 	large.do("insert", "s", "milk").succeeds()
 	store.Heal()
 	large.do("merge", small.do("seen").text()).succeeds()
-	large.do("read", list{"k", "n", "s", "x", "y"}).returns(object{"n": 111, "s": list{"milk", "tea"}, "x": 1})
+	large.do("read", list{"k", "n", "s", "x"}).returns(object{"n": 111, "s": list{"milk", "tea"}, "x": 1})
 }

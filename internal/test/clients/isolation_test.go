@@ -16,8 +16,6 @@ type nearCluster struct {
 	near  site
 	urls  []string
 	other *storetest.Node // one of the other nodes
-
-	spansRegions atomic.Bool // the proxies also claim that the shard spans regions
 }
 
 func startNearCluster(t *testing.T, near int) *nearCluster {
@@ -26,9 +24,6 @@ func startNearCluster(t *testing.T, near int) *nearCluster {
 	for i, node := range n.Nodes {
 		f := newFaultProxy(t, node)
 		f.editStatus(func(status object) {
-			if n.spansRegions.Load() {
-				status["multi-region-shards"] = list{"1"}
-			}
 			members, _ := status["nodes"].(list)
 			for _, member := range members {
 				member.(object)["zone"] = fmt.Sprint("near-", member.(object)["address"] == n.Nodes[near].Address)
@@ -71,9 +66,7 @@ func testIsolatedNode(t *testing.T, d *driver) {
 	adder.do("add", "account", 10).returns(110)
 	bank.do("update", "account", -1).returns(109)
 	putter.do("put", "k", "current").succeeds()
-	bank.do("get", "k", strong).returns("current")
-	adder.do("fallbacks").returns(list{})
-	putter.do("fallbacks").returns(list{})
+	bank.do("get", "k").returns("current")
 	reader.do("get", "login").returns("absent")
 	watcher := reader.session("watcher", "") // its client knows that the node has no quorum
 	watcher.do("watch", "login").succeeds()
@@ -82,18 +75,17 @@ func testIsolatedNode(t *testing.T, d *driver) {
 
 	local.do("get", "login", available).returns("ada")
 	local.do("put", "own", 1, available).succeeds()
-	bank.do("get", "own", strong).returns("absent")
-	local.do("get", "own").returns(1) // only the isolated node can serve this session
+	bank.do("get", "own").returns("absent")
+	local.do("get", "own", available).returns(1) // only the isolated node can serve this session
 
-	d.openPinned("stuck", 20, cluster.near.url).do("get", "login").returns("ada")
-	d.openPinned("hasty", 1, cluster.near.url).timesOutWith("quorum", "get", "login", strong)
+	d.openPinned("hasty", 1, cluster.near.url).timesOutWith("quorum", "get", "login")
 
 	cluster.Heal()
 	bank.do("merge", adder.do("seen").text()).succeeds()
 	bank.do("get", "account").returns(109)
 }
 
-// lagBehind makes f respond to plain reads as node does now, like a replica that lags but has a quorum. paths are the
+// lagBehind makes f respond to causal reads as node does now, like a replica that lags but has a quorum. paths are the
 // reads that it records.
 func lagBehind(t *testing.T, f *faultProxy, node *storetest.Node, paths ...string) {
 	t.Helper()
@@ -113,25 +105,7 @@ func lagBehind(t *testing.T, f *faultProxy, node *storetest.Node, paths ...strin
 	})
 }
 
-// testReadUnderLease checks that the holder of a lease sees earlier commands, although its node lags.
-func testReadUnderLease(t *testing.T, d *driver) {
-	node := storetest.Start(t, 1, 1).Nodes[0]
-	f := newFaultProxy(t, node)
-	c, previous := d.openPinned("a", 20, f.url), d.openPinned("b", 20, node.Address)
-	previous.do("put", "invoice", 100).succeeds()
-	lagBehind(t, f, node, "/key-value-store/invoice", "/key-value-store-keys?key=invoice")
-	previous.do("put", "invoice", 101).succeeds()
-
-	c.do("get", "invoice").returns(100)
-	c.do("acquire", "lease", "ada", 600, 600).succeeds()
-	c.do("get", "invoice").returns(101)
-	c.do("read", list{"invoice"}).returns(object{"invoice": 101})
-	c.do("get", "invoice", available).returns(100)
-	c.do("release").succeeds()
-	c.do("get", "invoice").returns(100)
-}
-
-// testStaleRefusal has callbacks that refuse to write because a lagging node has reported a key as missing.
+// testStaleRefusal has callbacks that refuse to write if a key is missing, as it is at a lagging node.
 func testStaleRefusal(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -139,7 +113,6 @@ func testStaleRefusal(t *testing.T, d *driver) {
 	lagBehind(t, f, node, "/key-value-store/n", "/key-value-store-keys?key=draft")
 	c.do("publish", "draft", "post").returns("refused")
 	c.do("increment existing", "n").returns("refused")
-	f.wantRequests(t, 4, 6) // each read is repeated once, and may be hedged
 
 	author.do("put", "draft", "text").succeeds()
 	author.do("put", "n", 1).succeeds()

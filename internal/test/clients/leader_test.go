@@ -66,7 +66,7 @@ func (c remote) followsSoon(sites []site, s site) bool {
 	nameLeader(sites, s.node.Address)
 	for i := range 3 {
 		key := fmt.Sprint("new", time.Now().UnixNano()) // the client does not know its shard
-		if c.sendsTo(s, "put", key, i) && c.sendsTo(s, "get", "k", object{"consistency": "strong"}) {
+		if c.sendsTo(s, "put", key, i) && c.sendsTo(s, "get", "k") {
 			return true
 		}
 	}

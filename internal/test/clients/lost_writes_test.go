@@ -12,38 +12,6 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 )
 
-// testLostFallback loses the response to a put that fell back to a plain write. The caller must learn of the fallback,
-// whether the retry is a command that succeeds, or the call ends as unknown.
-func testLostFallback(t *testing.T, d *driver) {
-	node := storetest.Start(t, 1, 1).Nodes[0]
-	for _, result := range []string{"success", "unknown"} {
-		t.Run(result, func(t *testing.T) {
-			t.Parallel()
-			f := newFaultProxy(t, node)
-			c := newDriver(t, d.command).openPinned("a", 20, f.url)
-			var fellBack atomic.Bool
-			f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-				switch {
-				case r.URL.Query().Get("w") == "1" && !fellBack.Swap(true):
-					cutOff(node, -1)(w, r)
-				case !fellBack.Load():
-					rejection(http.StatusServiceUnavailable, "unavailable", "quorum")(w, r)
-				case result == "unknown":
-					rejection(http.StatusForbidden, "denied", "")(w, r)
-				default:
-					proxyTo(node, w, r)
-				}
-			})
-			if o := c.do("put", result, 1); result == "unknown" {
-				o.fails("unknown")
-			} else {
-				o.succeeds()
-			}
-			c.do("fallbacks").returns(list{result})
-		})
-	}
-}
-
 // testLostAcquire loses an acquisition with changes on its way to the node. After the caller has given up, neither the
 // client's cleanup nor a late copy may apply the changes, even if another client used the same holder in the meantime.
 func testLostAcquire(t *testing.T, d *driver) {

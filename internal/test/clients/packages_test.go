@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
 	"github.com/sequitur-kv/sequitur/core/release"
 )
@@ -53,11 +52,7 @@ func TestTypeScriptPackage(t *testing.T) {
 func TestAsyncio(t *testing.T) {
 	optIn(t)
 	t.Parallel()
-	pair := storetest.Start(t, 2, 1).Nodes
-	must(t, pair[0].Client().Put(t.Context(), "k", 0, client.WaitForAllReplicas()))
-	pair[1].Stop()
-	awaitAlone(t, pair[0])
-	env := []string{pythonPath, "NODE=" + storetest.Start(t, 1, 1).Nodes[0].Address, "NODE_WITHOUT_QUORUM=" + pair[0].Address}
+	env := []string{pythonPath, "NODE=" + storetest.Start(t, 1, 1).Nodes[0].Address}
 	runCommand(t, env, python("asyncio_test.py")...)
 }
 

@@ -48,7 +48,7 @@ func testRanges(t *testing.T, d *driver) {
 	c.do("keys", "k/", object{"limit": 1050}).returns(keys[:1050])
 	c.do("keys", "k/", object{"limit": 5000}).returns(keys)
 	c.do("keys", "k/", object{"reverse": true}).returns(reversed(keys))
-	c.do("keys", "k/", object{"reverse": true, "end": keys[1090], "limit": 1020, "consistency": "strong"}).returns(reversed(keys[70:1090]))
+	c.do("keys", "k/", object{"reverse": true, "end": keys[1090], "limit": 1020, "consistency": "available"}).returns(reversed(keys[70:1090]))
 	c.do("entries", "k/", object{"reverse": true, "limit": 1}).returns(list{entry(keys[1099], 1099, false)})
 	c.do("keys", "k/", object{"limit": -1}).fails("invalid")
 }
@@ -83,7 +83,7 @@ func testReadManyKeys(t *testing.T, d *driver) {
 		return all
 	}
 	c.do("read", append(keys, "missing")).returns(values(keys))
-	c.do("read", keys, strong).returns(values(keys))
+	c.do("read", keys, available).returns(values(keys))
 	f.interceptNext(node, cutOff(node, 0.5)) // although it is a POST, it is retried like any read
 	c.do("read", keys).returns(values(keys))
 

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/client/storetest"
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode"
@@ -90,37 +89,19 @@ func testLocalWrite(t *testing.T, d *driver) {
 	sites := startSites(t, core.Config{ShardCount: 1}, "east/a", "east/b", "west/a", "west/b")
 	east, local := sites[0], object{"replicas": "local"}
 	c := d.openAt("east/a", sites[:1])
-	other, err := client.New(client.Config{Nodes: []string{east.node.Address}})
-	must(t, err)
-	defer other.Close()
-	east.set(func(n int64, w http.ResponseWriter, r *http.Request) {
-		if r.URL.Query().Has("quorum") != (n > 1) {
-			t.Errorf("attempt %d has the query %s; only retries need a quorum", n, r.URL.RawQuery)
-		}
-		if n == 1 {
-			cutOff(east.node, -1)(w, r)
-		}
-		if err := other.Put(r.Context(), "k", "later", client.WaitForAllReplicas()); err != nil {
-			t.Error(err)
-		}
-		proxyTo(sites[2].node, w, r)
-	})
-	c.do("put", "k", "first", local).succeeds()
-	if got := slices.Compact(east.attempts()); !slices.Equal(got, []string{"id1 w=local"}) {
-		t.Errorf("the client has sent %q, want one idempotency key and w=local", got)
+	c.do("put", "k", 1, local).succeeds()
+	if got := slices.Compact(east.attemptsWithQuorum()); !slices.Equal(got, []string{"id1 w=local quorum"}) {
+		t.Errorf("the client has sent %q, want a command with w=local", got)
 	}
-	east.routeTo(east.node)
-	c.do("get", "k").returns("later")
-	c.do("add", "n", 1, local).returns(1)
-	c.do("put", "k", 1, object{"replicas": "local", "ifAbsent": true}).fails("not-met")
-	c.do("put", "k", 1, object{"replicas": "all"}).succeeds()
 
+	local["consistency"] = "available"
 	sites[2].stop()
 	sites[3].stop()
 	east.routeTo(east.node)
 	c.do("put", "k", 2, local).succeeds()
 	c.do("delete", "k", local).returns(true)
-	east.wantAttempts(t, "id1 w=local", "id2 w=local")
+	c.do("add", "n", 1, local).returns(1)
+	east.wantAttempts(t, "none w=local", "none w=local", "none w=local")
 
 	sites[1].stop()
 	c.do("put", "k", 3, local).fails("took-effect")

@@ -111,7 +111,7 @@ func oversized(t *testing.T, store *storetest.Store, padding string) string {
 		writer := node.Client()
 		for range writes / len(store.Nodes) {
 			ctx := client.WithConsistency(client.WithSession(t.Context()), client.Available)
-			must(t, writer.Put(ctx, fmt.Sprint("app/", len(tokens)), len(tokens), client.WithoutIdempotencyKey()))
+			must(t, writer.Put(ctx, fmt.Sprint("app/", len(tokens)), len(tokens)))
 			tokens = append(tokens, client.SessionState(ctx)+padding)
 		}
 	}
@@ -189,13 +189,10 @@ func testMergingInPartition(t *testing.T, d *driver) {
 	p.routeTo(node)
 	root := d.openPinned("root", 20, p.url)
 	for _, key := range local {
-		// After the node's response, the client looks for a node with a quorum. That search may end at any batch of tokens.
-		sent := p.sentDuring(func() { root.session("a", saved).do("get", key).succeeds() })
-		if !slices.ContainsFunc(sent, func(tokens string) bool { return p.covers(tokens, saved) }) {
-			t.Fatalf("none of the %d requests for %s covers the session", len(sent), key)
-		}
+		root.session("a", saved).do("get", key, available).succeeds()
+		p.wantCovers("the read of "+key, p.lastSent(), saved)
 	}
-	root.session("a", saved).do("put", local[0], 1, object{"id": false}).succeeds()
+	root.session("a", saved).do("put", local[0], 1, available).succeeds()
 	p.wantCovers("the write", p.lastSent(), saved)
 }
 
@@ -221,6 +218,7 @@ func localKeys(t *testing.T, node *storetest.Node, seen string) (keys []string) 
 		t.Fatalf("shard %q has only the keys %q", own, keys)
 	}
 	// A read can be proxied to a sibling, but a write waits until the node itself has the dependencies.
-	must(t, node.Client().Put(client.WithSession(t.Context(), strings.ReplaceAll(seen, padding, "")), keys[0], 0, client.WithoutIdempotencyKey()))
+	ctx := client.WithSession(t.Context(), strings.ReplaceAll(seen, padding, ""))
+	must(t, node.Client().Put(client.WithConsistency(ctx, client.Available), keys[0], 0))
 	return keys
 }

@@ -16,11 +16,8 @@ import (
 func testReadYourWrites(t *testing.T, d *driver) {
 	store := storetest.New(t)
 	f := newFaultProxy(t, store.Nodes[0])
-	writer := d.openPinned("a", 5, f.url)
-	patient := d.openPinned("patient", 20, f.url)
-	patient.do("put", "other", 0).succeeds() // the first idempotent write waits until the members' releases are known
+	writer := d.open("a", object{"discover": false, "consistency": "available", "timeout": 3}, f.url)
 	store.Partition(store.Nodes[2])
-	patient.do("put", "other", 1).succeeds() // and this one for an election, if that node was the leader
 	writer.do("put", "k", 1).succeeds()
 	seen := writer.do("seen").text()
 	f.routeTo(store.Nodes[2])
@@ -151,7 +148,7 @@ func testForeignTokens(t *testing.T, d *driver) {
 	good, foreign := tokenOf(store.Nodes[0]), tokenOf(storetest.Start(t, 1, 1).Nodes[0])
 	bad := foreign + ", no\ntoken é," + good[:len(good)-4]
 
-	d.openPinned("a", 2, store.Nodes[2].Address).session("a", bad+","+good).do("get", "k").fails("unavailable")
+	d.openPinned("a", 2, store.Nodes[2].Address).session("a", bad+","+good).do("get", "k", available).fails("unavailable")
 	d.openPinned("c", 20, store.Nodes[0].Address).session("c", bad+","+good).do("add", "k", 1).returns(2)
 	c := d.openPinned("b", 20, store.Nodes[0].Address).session("b", bad+","+good)
 	c.do("put", "k", 2).succeeds()

@@ -57,15 +57,11 @@ func testSharedStream(t *testing.T, d *driver) {
 		t.Errorf("the client has continued %s after it had found a copy of itself", first)
 	}
 
-	// The same for a transaction and a plain write.
+	// The same for a transaction.
 	otherStream, _ = lastKey()
 	must(t, addAsCopy("other", otherStream, farAhead))
 	c.do("write", list{object{"key": "other", "add": 1}, object{"key": "p", "add": 1}}).succeeds()
 	c.do("get", "other").returns(5)
-	otherStream, _ = lastKey()
-	must(t, addAsCopy("other", otherStream, farAhead))
-	c.do("put", "other", 0, object{"consistency": "available"}).succeeds()
-	c.do("get", "other").returns(0)
 
 	// The copy overtakes a call whose response is lost. A new stream would apply that call twice.
 	c.do("add", "n", 1).returns(6)

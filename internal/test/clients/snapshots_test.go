@@ -11,7 +11,7 @@ import (
 	"github.com/sequitur-kv/sequitur/client/storetest"
 )
 
-// testTornPage checks that a listing reports a torn page, and that a snapshot does not use it.
+// testTornPage has a node that returns torn pages unasked, as one of 0.7.0 does. No listing may yield them.
 func testTornPage(t *testing.T, d *driver) {
 	node := storetest.Start(t, 1, 1).Nodes[0]
 	f := newFaultProxy(t, node)
@@ -20,25 +20,15 @@ func testTornPage(t *testing.T, d *driver) {
 		c.do("put", key, 1).succeeds()
 		want = append(want, entry(key, 1, false))
 	}
-	c.do("torn", "").returns(list{false})
-	c.do("snapshot", "").returns(want)
 	torn := func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, `{"message":"ok","entries":[{"key":"a","value":0}],"torn":true,"causal-metadata":""}`)
+		fmt.Fprint(w, `{"message":"ok","entries":[{"key":"a","value":0}],"torn":true,"committed":true,"causal-metadata":""}`)
 	}
-	tearPages := func(watch http.HandlerFunc) {
-		f.set(func(_ int64, w http.ResponseWriter, r *http.Request) {
-			if r.Header.Get("Accept") == "text/event-stream" {
-				watch(w, r)
-			} else {
-				torn(w, r)
-			}
-		})
+	for _, command := range []list{{"entries", ""}, {"entries", "", available}, {"snapshot", ""}} {
+		f.interceptNext(node, torn)
+		c.do(command...).returns(want)
 	}
-	tearPages(func(w http.ResponseWriter, r *http.Request) { proxyTo(node, w, r) })
-	c.do("torn", "").returns(list{true})
-	c.do("snapshot", "").returns(want)
-	tearPages(rejection(http.StatusServiceUnavailable, "unavailable", ""))
-	d.openPinned("b", 0.5, f.url).do("snapshot", "").fails("unavailable")
+	f.set(func(_ int64, w http.ResponseWriter, r *http.Request) { torn(w, r) })
+	d.openPinned("b", 0.5, f.url).timesOutWith("the page is torn", "entries", "")
 }
 
 // testTransact uses the command "sum", which writes the sum of the keys that it has read, and further changes.

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -164,17 +163,6 @@ func (p *strictProxy) lastSent() string {
 	return p.sent[len(p.sent)-1]
 }
 
-// sentDuring calls f, and returns the tokens of each request on keys that has arrived meanwhile.
-func (p *strictProxy) sentDuring(f func()) []string {
-	p.mu.Lock()
-	before := len(p.sent)
-	p.mu.Unlock()
-	f()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Clone(p.sent[before:])
-}
-
 // union decodes a list of tokens, and merges them as a node does.
 func (p *strictProxy) union(tokens string) (all causal.Context) {
 	p.t.Helper()
@@ -188,17 +176,10 @@ func (p *strictProxy) union(tokens string) (all causal.Context) {
 	return all
 }
 
-// covers reports whether the list of tokens got covers the list want.
-func (p *strictProxy) covers(got, want string) bool {
-	p.t.Helper()
-	g, w := p.union(got), p.union(want)
-	return g.Epoch >= w.Epoch && g.Clock >= w.Clock && g.Vector.CoversAll(w.Vector)
-}
-
-// wantCovers fails the test unless got covers want.
+// wantCovers fails the test unless the list of tokens got covers the list want.
 func (p *strictProxy) wantCovers(what, got, want string) {
 	p.t.Helper()
-	if !p.covers(got, want) {
-		p.t.Fatalf("%s covers %+v, want at least %+v", what, p.union(got), p.union(want))
+	if g, w := p.union(got), p.union(want); g.Epoch < w.Epoch || g.Clock < w.Clock || !g.Vector.CoversAll(w.Vector) {
+		p.t.Fatalf("%s covers %+v, want at least %+v", what, g, w)
 	}
 }

@@ -60,13 +60,13 @@ func testTransactions(t *testing.T, d *driver) {
 	c.do("get", "t").returns("absent")
 }
 
-// testRequireQuorum stops one of a shard's two replicas. Writes that need no quorum then proceed without one, unless
-// they have the option quorum.
+// testRequireQuorum stops one of a shard's two replicas. With the setting available, writes then proceed, unless they
+// have the option quorum.
 func testRequireQuorum(t *testing.T, d *driver) {
 	store := storetest.Start(t, 2, 1)
 	node := store.Nodes[0]
 	f := newFaultProxy(t, node)
-	c, quorum := d.openPinned("a", 20, f.url), object{"quorum": true}
+	c, quorum := d.open("a", object{"discover": false, "consistency": "available"}, f.url), object{"quorum": true}
 	both := func(value int) list {
 		return list{object{"key": "a", "value": value}, object{"key": "b", "value": value}}
 	}
@@ -77,7 +77,7 @@ func testRequireQuorum(t *testing.T, d *driver) {
 	store.Nodes[1].Stop()
 	awaitAlone(t, node)
 	c.do("committed", both(2), object{}).returns(list{false, false})
-	impatient := d.openPinned("b", 1, node.Address)
+	impatient := d.open("b", object{"discover": false, "consistency": "available", "timeout": 0.5}, node.Address)
 	for _, command := range []list{
 		{"committed", both(3), quorum}, {"put", "a", 3, object{"quorum": true, "id": false}}, {"delete", "b", quorum},
 		{"add", "n", 1, quorum}, {"insert", "s", 1, quorum}, {"remove", "s", 1, quorum},

@@ -109,7 +109,7 @@ func testWatchNeedsSession(t *testing.T, d *driver) {
 	c.do("step").returns(step(true, object{"sent": opaque}))
 }
 
-// testWatchLeavesIsolatedNode has a plain write at an isolated node, which would tie a watch to that node.
+// testWatchLeavesIsolatedNode has a causal write at an isolated node, which would tie a watch to that node.
 func testWatchLeavesIsolatedNode(t *testing.T, d *driver) {
 	cluster := startNearCluster(t, 0)
 	var target atomic.Pointer[storetest.Node]
@@ -123,7 +123,7 @@ func testWatchLeavesIsolatedNode(t *testing.T, d *driver) {
 	}
 	cluster.isolateNear(t)
 	target.Store(cluster.other)
-	d.openPinned("writer", 30, cluster.other.Address).do("put", "w/committed", 1, strong).succeeds()
+	d.openPinned("writer", 30, cluster.other.Address).do("put", "w/committed", 1).succeeds()
 	local.do("put", "w/isolated", 1, available).succeeds()
 
 	for _, c := range running {

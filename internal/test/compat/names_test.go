@@ -33,6 +33,7 @@ var documented = []string{
 // changelog.
 var accepted = map[string]string{
 	"./netsim/lab/command.Program.TableAliases: removed": "it served only former names of tables",
+	"./client.Config.OnFallback: removed":                "a call no longer falls back",
 }
 
 // TestNames checks that every exported name of the documented packages in the last release still exists with a

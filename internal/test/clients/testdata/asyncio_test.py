@@ -1,4 +1,4 @@
-"""Tests of AsyncStore, against the nodes at $NODE and $NODE_WITHOUT_QUORUM."""
+"""Tests of AsyncStore, against the node at $NODE."""
 
 from __future__ import annotations
 
@@ -76,15 +76,6 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
         copies = pickle.loads(pickle.dumps((entry, result)))
         self.assertEqual(copies, (entry, result))
         self.assertEqual((copies[0].revision, copies[1].previous), (result.revision, 1))
-
-    async def test_fallback_runs_on_the_loop(self) -> None:
-        async def report(key: str) -> None:
-            reported.append((key, asyncio.get_running_loop()))
-
-        reported: list[object] = []
-        async with AsyncStore(os.environ["NODE_WITHOUT_QUORUM"], on_fallback=report) as store:
-            await store.put(self.key, 1)
-        self.assertEqual(reported, [(self.key, asyncio.get_running_loop())])
 
     async def test_no_retry_after_suspension(self) -> None:
         """The idempotency key may have expired while the monotonic clock stood still."""

@@ -12,7 +12,6 @@ const stores = {};
 const watches = {};
 const leases = {};
 const reached = {}; // the nodes that have answered
-const fallbacks = {}; // the keys that onFallback has received
 let bursting = false;
 
 const shown = (entry) => entry && { key: entry.key, value: entry.value, expires: entry.expires > new Date(0) };
@@ -41,7 +40,6 @@ async function serve(n, options) {
   return ["node", "fetch"].map((path) => `http://127.0.0.1:${server.address().port}/${path}`);
 }
 
-// A callback throws this when it finds no value.
 const refusal = new Error("refused");
 
 function refuse() {
@@ -62,10 +60,8 @@ const commands = {
       origins.add(new URL(url).origin);
       return response;
     };
-    const keys = (fallbacks[n] = []);
-    const onFallback = (key) => keys.push(key);
     // Node has the authority from NODE_EXTRA_CA_CERTS.
-    stores[n] = new Store(nodes, { ...config, timeoutMs: timeout && timeout * 1000, fetch: noting, onFallback });
+    stores[n] = new Store(nodes, { ...config, timeoutMs: timeout && timeout * 1000, fetch: noting });
   },
   together: (n, ...list) => Promise.all(list.map((command) => run(n, ...command))),
   burst(n, ...list) {
@@ -74,10 +70,8 @@ const commands = {
   },
   session(n, name, seen) {
     stores[name] = stores[n].session(seen);
-    fallbacks[name] = fallbacks[n];
   },
   reached: (n) => reached[n].size,
-  fallbacks: (n) => fallbacks[n].splice(0),
   seen: (n) => stores[n].seen,
   merge: (n, seen) => stores[n].merge(seen),
   get: (n, key, options) => stores[n].get(key, options).then((value) => (value === undefined ? "absent" : value)),
@@ -181,7 +175,6 @@ const commands = {
   fresh: (n) => watches[n].watch.ageMs < 2000,
   close: (n) => stores[n].close(),
   unwatch: (n) => watches[n].end.abort(),
-  torn: async (n, prefix) => (await all(stores[n].pages(prefix))).map((page) => page.torn),
   snapshot: async (n, prefix) => (await stores[n].snapshot(prefix)).map(shown),
   serve: (n) => serve(n),
   "serve cookies": (n) => serve(n, { cookies: true }),

@@ -26,7 +26,6 @@ stores: dict[str, sequitur.Store] = {}
 watches: dict[str, sequitur.Watch] = {}
 leases: dict[str, sequitur.Lease] = {}
 stalls: dict[str, list[str]] = {}
-fallbacks: list[str] = []
 
 
 class Refused(Exception):
@@ -51,7 +50,7 @@ def changes_of(changes: list[Object]) -> list[sequitur.Change]:
 def open_store(name: str, nodes: list[str], config: Object) -> None:
     if "authority" in config:
         config["tls"] = ssl.create_default_context(cafile=config.pop("authority"))
-    stores[name] = sequitur.Store(nodes, on_fallback=fallbacks.append, **config)
+    stores[name] = sequitur.Store(nodes, **config)
 
 
 def together(name: str, *commands: list[Any]) -> list[Any]:
@@ -165,11 +164,6 @@ def write_sum(name: str, key: str, keys: list[str], more: list[Object] = []) -> 
     ]))
 
 
-def take_fallbacks(_name: str) -> list[str]:
-    keys, fallbacks[:] = fallbacks[:], []
-    return keys
-
-
 def existing(value: Any) -> Any:
     if value is None:
         raise Refused
@@ -218,7 +212,6 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "delete prefix": lambda n, prefix, options={}: stores[n].delete_prefix(prefix, **options),
     "touch": lambda n, key, ttl, options={}: stores[n].touch(key, ttl, **snake(options)),
     "expiry": expiry,
-    "fallbacks": take_fallbacks,
     "increment existing": increment_existing,
     "publish": publish,
     "update": lambda n, key, more, options={}: stores[n].update(key, lambda v: v + more, default=0, **snake(options)),
@@ -262,7 +255,6 @@ COMMANDS: dict[str, Callable[..., Any]] = {
     "fresh": lambda n: watches[n].age < 2,
     "close": lambda n: stores[n].close(),
     "unwatch": lambda n: watches[n].close(),
-    "torn": lambda n, prefix: [page.torn for page in stores[n].pages(prefix)],
     "snapshot": lambda n, prefix: [shown(entry) for entry in stores[n].snapshot(prefix)],
     "serve": lambda n: services.serve(stores[n], cookies=False),
     "serve cookies": lambda n: services.serve(stores[n], cookies=True),

@@ -34,13 +34,8 @@ function newCommands() {
     },
     heard: (name, what = "") => policy.heard(named(name), what === "lagging", what.replace("lagging", "")),
     served: (ms) => policy.served(Number(ms)),
-    call(goal, shard, ...flags) {
+    call(goal, shard) {
       route = Object.assign(new Route(), { goal, shard: shard.replace("?", "") });
-      route.mayFallBack = flags.includes("fallback");
-      route.severalKeys = flags.includes("several");
-    },
-    first(name) {
-      route.first = named(name);
     },
     next: () => round().next().value,
     rest: () => [...round()],
@@ -50,11 +45,9 @@ function newCommands() {
     },
     fail: (name, failure, ms = 0) => policy.failed(now, route, named(name), failure, Number(ms)),
     pause() {
-      route.newRound(now);
+      route.newRound();
       return route.backoff();
     },
-    search: () => policy.search(now, route),
-    detour: (name) => policy.detour(now, route, named(name)),
     probes: () => policy.dueProbes(now),
     probed: (name, result) => named(name).probed(now, result),
     send(name, limit, ...flags) {

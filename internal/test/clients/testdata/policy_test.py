@@ -53,11 +53,8 @@ class Scenario:
     def served(self, ms: str) -> None:
         self._policy.served(seconds(ms))
 
-    def call(self, goal: Any, shard: str, *flags: str) -> None:
-        self._route = Route(shard.strip("?"), "several" in flags, goal, "fallback" in flags)
-
-    def first(self, name: str) -> None:
-        self._route.first = self._named[name]
+    def call(self, goal: Any, shard: str) -> None:
+        self._route = Route(shard.strip("?"), goal)
 
     def next(self) -> str:
         return names([next(self._round(), None)])
@@ -74,15 +71,8 @@ class Scenario:
         self._policy.failed(self._now, self._route, self._named[name], failure, seconds(ms))
 
     def pause(self) -> int:
-        self._route.new_round(self._now)
+        self._route.new_round()
         return round(1000 * self._route.backoff())
-
-    def search(self) -> str:
-        return self._policy.search(self._now, self._route)
-
-    def detour(self, name: str) -> str:
-        target, pending = self._policy.detour(self._now, self._route, self._named[name])
-        return "pending" if pending else names([target])
 
     def probes(self) -> str:
         return names(self._policy.due_probes(self._now))
@@ -92,7 +82,7 @@ class Scenario:
 
     def send(self, name: str, patience: str, *flags: str) -> None:
         limit = self._policy.command_patience if patience == "command" else seconds(patience) or math.inf
-        self._wait = Wait(self._named[name], self._now, limit, "keyed" in flags, "plain" in flags, "urgent" in flags)
+        self._wait = Wait(self._named[name], self._now, limit, "keyed" in flags, "urgent" in flags)
 
     def review(self) -> str:
         failure, due = self._policy.review(self._now, self._wait)
