@@ -4,6 +4,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/causal"
 	"github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/internal/apply"
+	"github.com/sequitur-kv/sequitur/core/release"
 	"github.com/sequitur-kv/sequitur/core/shard"
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
@@ -71,8 +72,6 @@ func (rt *callRouter) routeCall(c *call) {
 			rt.probe(ProbeTokenNewerAtOwner)
 		}
 		rt.parkForDependency(c, causal.Dot{})
-	case rt.servesSlot(c.slot) && c.needsQuorum() && rt.isStandIn():
-		rt.forwarding.routeCommandAtStandIn(c)
 	case rt.servesSlot(c.slot):
 		if c.op.Writes() && !c.isImport() && !rt.catchUp.canAcceptWrites() {
 			rt.postponeCall(c, rt.config.RetryInterval)
@@ -107,9 +106,8 @@ func (rt *callRouter) executeCall(c *call) {
 		rt.commands.submitCommand(c)
 	case c.op == wire.OpGet:
 		rt.executor.read(c)
-	case !rt.executor.write(c):
+	case !rt.executor.write(c): // its key is guarded
 		c.mode = apply.Command
-		c.reset = resetPromoted
 		rt.routeCall(c)
 	}
 }
@@ -144,6 +142,7 @@ func (rt *callRouter) importKey(id RequestID, s BackupEntry, isSample bool) *cal
 		key:        s.Key,
 		value:      s.Value,
 		importTime: s.Time,
+		guarded:    s.Guarded && rt.configuration.Enables(release.Guards),
 		ttl:        s.TTL,
 		request:    id,
 		slot:       shard.SlotOf(s.Key),
@@ -202,10 +201,6 @@ func (rt *callRouter) serveListing(c *call) {
 	if q.Since != nil && q.Since.Epoch > q.Epoch { // writes of replica ids retired by then would look like changes
 		c.epoch = q.Since.Epoch
 		rt.parkForDependency(c, causal.Dot{})
-		return
-	}
-	if rt.isStandIn() && rt.listingNeedsMissingVolume(c, &q) {
-		rt.responder.respond(c, callResult{status: wire.StatusShardDown})
 		return
 	}
 	if !rt.catchUp.canAcceptWrites() { // even old keys may still be missing here
