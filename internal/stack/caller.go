@@ -148,7 +148,7 @@ func (c *caller) finalReads() []lab.Operation {
 		add(0, "", workload.Request{Kind: follow})
 		all[0].Timeout = second / 2
 	case c.index < backupClient:
-		add(0, "", workload.Request{Kind: workload.List})
+		add(0, client.Available, workload.Request{Kind: workload.List})
 	case c.index == backupClient:
 		members := c.run.operator.members()
 		for _, node := range members {
@@ -161,7 +161,7 @@ func (c *caller) finalReads() []lab.Operation {
 				Changes: []oracle.Change{{Key: key, Action: oracle.Verify, If: oracle.IfAbsent}},
 			})
 		}
-		add(0, client.Strong, workload.Request{Kind: workload.Read, Keys: workload.Keys()})
+		add(0, "", workload.Request{Kind: workload.Read, Keys: workload.Keys()})
 		add(members[0], "", workload.Request{Kind: workload.Snapshot})
 	}
 	return all

@@ -31,6 +31,6 @@
 //	reused_address.go  a second cluster at the address of a member
 //	rollout.go         restarts after which a node can send, but not receive
 //	history.go         converting calls for the oracle
-//	service.go         which calls had to succeed, and which had to use a quorum
+//	service.go         which calls had to succeed
 //	trace.go           the failure trace and the statistics
 package stack

@@ -117,9 +117,9 @@ func (s Scenario) drawLeaderChanges(seed netsim.Seed, cluster faults.Shape) (sch
 	return schedule
 }
 
-// drawExtraFaults returns faults that the mixed scenarios lack: delayed goroutines, a loss of all quorums that is long
-// enough for the client to fall back, and bad links between the application and a server. Those begin in a burst of
-// operations, so that responses are lost.
+// drawExtraFaults returns faults that the mixed scenarios lack: delayed goroutines, a loss of all quorums for some
+// seconds, and bad links between the application and a server. Those begin in a burst of operations, so that responses
+// are lost.
 func (s Scenario) drawExtraFaults(seed netsim.Seed, draw *netsim.Stream, end netsim.Time) (schedule netsim.Schedule) {
 	if draw.Below(6) == 0 {
 		interrupts := netsim.Swarm{Targets: netsim.FirstNodes(s.nodes), Kinds: []netsim.FaultKind{netsim.Interrupt}, Begin: workloadStart, End: end - recoveryTime, Longest: second}
@@ -156,15 +156,17 @@ func (s Scenario) adaptOperations(draw *netsim.Stream, planned []lab.Operation, 
 		case r.Kind == workload.Wait, r.Kind == workload.Resend && r.Stream:
 			continue
 		case r.Quorum && (r.Kind != workload.Write || draw.Below(4) > 0):
-			r.setting = client.Strong
 			r.Quorum = false
-		case !r.Default && !onlyCommands && r.Kind != workload.Snapshot && r.Kind != workload.Reshard:
+		case r.Kind == workload.Read, r.Kind == workload.List, !onlyCommands && r.Kind != workload.Snapshot && r.Kind != workload.Reshard:
 			r.setting = client.Available
 		}
 		if r.Kind == workload.Write && (r.ID == "" && onlyCommands || r.ID != "" && acquisition(r.Changes) != nil) {
 			r.ID = workload.AutoID
 		}
-		r.Default = false
+		if r.Concern == "1" {
+			r.Concern = ""
+		}
+		r.Plain = false
 		r.Garbled = false
 		r.Stream = false
 		r.Shared = false

@@ -25,7 +25,7 @@ import (
 
 // history returns the history for the oracle, and for each of its calls the one that it comes from.
 func (r *run) history() (h *oracle.History, origins []*call) {
-	h = &oracle.History{ClockErrors: faults.ClockErrors(r.faults, r.nodes)}
+	h = &oracle.History{ClockErrors: faults.ClockErrors(r.faults, r.nodes), GuardsFrom: r.guardsFrom().Duration()}
 	type derived struct {
 		oracle.Call
 		origin *call
@@ -45,11 +45,9 @@ func (r *run) history() (h *oracle.History, origins []*call) {
 		main.Final = c.final && (c.Method != remote.Follow || !slices.ContainsFunc(r.calls, func(c *call) bool { return r.lostAt(c) != 0 }))
 		main.LostAt, main.Unlogged = r.lostAt(c).Duration(), c.reachedNoNode()
 		for i, extra := range c.sideEffects(&main) {
-			// Calls of a session must not overlap, and an earlier invocation only allows more.
+			// An earlier invocation only allows more.
 			extra.Invoked, extra.Returned = main.Invoked-time.Duration(2*i+2), main.Invoked-time.Duration(2*i+1)
-			if extra.Session < 0 {
-				extra.Session, sessions = sessions, sessions+1
-			}
+			extra.Session, sessions = sessions, sessions+1
 			all = append(all, derived{extra, c})
 		}
 		if acquisition(c.Changes) != nil && main.Status == oracle.Unknown && len(c.Changes) == 1 {
@@ -64,38 +62,41 @@ func (r *run) history() (h *oracle.History, origins []*call) {
 	return h, origins
 }
 
-// sideEffects returns the writes that the client may have made besides main. Their session is -1 if it is a new one.
-func (c *call) sideEffects(main *oracle.Call) (all []oracle.Call) {
-	if lease := acquisition(c.Changes); lease != nil {
-		// Conditions are compared by holder, so the fencing token does not matter.
-		change := oracle.Change{Key: lease.Key, If: oracle.IfValue, Expected: fmt.Sprintf(`{"number":0,"holder":%s}`, lease.Value)}
-		release := change
-		release.Action = oracle.Delete
-		for range c.abandonedAcquisitions() {
-			all = append(all,
-				oracle.Call{Name: c.name + " (an earlier acquisition)", Session: -1, Changes: c.Changes, Majority: main.Majority, RequireQuorum: true},
-				oracle.Call{Name: c.name + " (in the background)", Session: -1, Changes: []oracle.Change{release}})
-		}
-		switch {
-		case c.reply.Code == client.Unknown: // it releases a lease that it may have acquired
-			change = release
-		case c.reply.Code == "" && (c.returned-c.invoked).Duration() > lease.TTL/2: // it renews a lease that arrives late
-			change.Action, change.Value, change.TTL = oracle.Put, change.Expected, lease.TTL
-		default:
-			return all
-		}
-		return append(all, oracle.Call{Name: c.name + " (in the background)", Session: -1, Changes: []oracle.Change{change}})
+// guardsFrom returns the time from which commands guard their keys, which the nodes of the last release do not do.
+func (r *run) guardsFrom() netsim.Time {
+	switch {
+	case r.procedure != upgrade:
+		return 0
+	case r.operator.endedAt == 0:
+		return r.End
 	}
-	if len(c.Changes) != 1 || main.IsCommand() || c.Changes[0].Action != oracle.Put && c.Changes[0].Action != oracle.Delete {
+	return max(r.operator.endedAt, r.ChaosEnd) + recoveryTime
+}
+
+// sideEffects returns the writes that the client may have made besides main, each in a new session.
+func (c *call) sideEffects(main *oracle.Call) (all []oracle.Call) {
+	lease := acquisition(c.Changes)
+	if lease == nil {
 		return nil
 	}
-	// Each attempt of a plain Put or Delete may take effect.
-	for _, a := range c.reply.Attempts {
-		if a.Method != http.MethodGet && a.Code != string(client.Unavailable) {
-			all = append(all, oracle.Call{Name: c.name, Session: c.Session, Changes: c.Changes, LostAt: main.LostAt})
-		}
+	// Conditions are compared by holder, so the fencing token does not matter.
+	change := oracle.Change{Key: lease.Key, If: oracle.IfValue, Expected: fmt.Sprintf(`{"number":0,"holder":%s}`, lease.Value)}
+	release := change
+	release.Action = oracle.Delete
+	for range c.abandonedAcquisitions() {
+		all = append(all,
+			oracle.Call{Name: c.name + " (an earlier acquisition)", Changes: c.Changes, Majority: main.Majority, RequireQuorum: true},
+			oracle.Call{Name: c.name + " (in the background)", Changes: []oracle.Change{release}})
 	}
-	return all[:max(0, len(all)-1)]
+	switch {
+	case c.reply.Code == client.Unknown: // it releases a lease that it may have acquired
+		change = release
+	case c.reply.Code == "" && (c.returned-c.invoked).Duration() > lease.TTL/2: // it renews a lease that arrives late
+		change.Action, change.Value, change.TTL = oracle.Put, change.Expected, lease.TTL
+	default:
+		return all
+	}
+	return append(all, oracle.Call{Name: c.name + " (in the background)", Changes: []oracle.Change{change}})
 }
 
 // abandonedAcquisitions returns how often a call of Acquire has started over after an unknown outcome. It does so only if
@@ -122,11 +123,7 @@ func (c *call) abandonedAcquisitions() int {
 
 // isCommand reports whether the client has promised that a write is a command, or has reported so.
 func (c *call) isCommand() bool {
-	if c.Consistency == client.Strong || c.NeedQuorum || c.ID != "" || oracle.NeedsQuorum(c.Changes) || c.reply.Committed {
-		return true
-	}
-	isReset := c.Changes[0].Action == oracle.Put || c.Changes[0].Action == oracle.Delete
-	return c.Consistency != client.Available && !c.reply.FellBack && (isReset || !c.WithoutID)
+	return c.Consistency != client.Available || c.NeedQuorum || c.ID != "" || oracle.NeedsQuorum(c.Changes) || c.reply.Committed
 }
 
 // isPlain reports whether the call is a write that may have been applied without a quorum.
@@ -208,7 +205,7 @@ func (c *call) forOracle() oracle.Call {
 func sinceStart(t time.Time) netsim.Time { return netsim.Time(t.UnixNano() - netsim.DefaultEpoch) }
 
 func (c *call) convertRead(o *oracle.Call) {
-	strong := c.Consistency == client.Strong
+	strong := c.Consistency != client.Available
 	entries := c.reply.Entries
 	o.Strong = strong && c.Method == remote.Read
 	o.Torn = c.reply.Torn

@@ -3,7 +3,6 @@
 package stack
 
 import (
-	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/internal/kvsim/workload"
 	"github.com/sequitur-kv/sequitur/internal/stack/remote"
 	"github.com/sequitur-kv/sequitur/netsim"
@@ -22,9 +21,6 @@ func (s Scenario) drawJobs(number uint64) lab.Case {
 	)
 	draw := netsim.Seed(number).Stream("jobs")
 	jobs := request{Request: workload.Request{Kind: workload.Kind(remote.Jobs)}}
-	if draw.Below(2) == 0 {
-		jobs.setting = client.Strong
-	}
 	c := lab.Case{
 		Seed:       number,
 		Phases:     lab.Phases{ChaosEnd: end, Settled: end + settleTime, End: end + overtime},

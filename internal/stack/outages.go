@@ -44,15 +44,15 @@ func (s Scenario) drawOutages(number uint64) lab.Case {
 	}
 }
 
-// drawCallsOfNewSessions returns a read and a deletion that need no quorum.
+// drawCallsOfNewSessions returns a causal read and a causal deletion.
 func (s Scenario) drawCallsOfNewSessions(draw *netsim.Stream, at netsim.Time) (operations []lab.Operation) {
 	key := workload.Keys()[1+draw.Below(uint64(len(workload.Keys())-1))] // the first is for leases
 	for i, r := range []workload.Request{
 		{Kind: workload.Read, Fresh: true, Keys: []string{key}},
-		{Kind: workload.Write, Fresh: true, ID: workload.AutoID, Changes: []oracle.Change{{Key: key, Action: oracle.Delete}}},
+		{Kind: workload.Write, Fresh: true, Once: true, Changes: []oracle.Change{{Key: key, Action: oracle.Delete}}},
 	} {
-		setting := []client.Consistency{"", "", client.Available}[draw.Below(3)]
-		operations = append(operations, lab.Operation{Client: i, Number: repeatNumber, At: at, Timeout: patience, Request: request{Request: r, setting: setting}})
+		causal := request{Request: r, setting: client.Available}
+		operations = append(operations, lab.Operation{Client: i, Number: repeatNumber, At: at, Timeout: patience, Request: causal})
 	}
 	return operations
 }
@@ -72,7 +72,7 @@ func (s Scenario) aimPowerCuts(draw *netsim.Stream, operations []lab.Operation, 
 		if update, ok := plainUpdate(r); ok {
 			o.Request = update
 		} else if r.Kind == workload.Write && draw.Below(2) == 0 {
-			r.setting = client.Strong
+			r.setting = ""
 			o.Request = r
 		}
 	}
@@ -100,7 +100,7 @@ func (s Scenario) aimQuorumLoss(draw *netsim.Stream, operations []lab.Operation,
 		o := &operations[i]
 		r := o.Request.(request)
 		if o.Timeout = min(o.Timeout, second); r.Kind == workload.Read && o.At >= cut {
-			r.setting, r.Aside = client.Strong, true
+			r.setting, r.Aside = "", true
 			o.Node, o.Timeout, o.Request = behind, 3*second, r
 		} else if update, ok := plainUpdate(r); ok {
 			update.Concern, update.Aside = "majority", true

@@ -44,7 +44,7 @@ func (s Scenario) drawPatterns(number uint64) lab.Case {
 	}
 	servers := netsim.FirstNodes(s.nodes)
 	add(0, workload.Kind(remote.Lock), workloadStart, end-workloadStart, "")
-	add(1, workload.Kind(remote.Claim), workloadStart+draw.Between(0, 2*round), 300*milli, "", client.Strong, client.Available)
+	add(1, workload.Kind(remote.Claim), workloadStart+draw.Between(0, 2*round), 300*milli, "", client.Available)
 	for at := workloadStart; at < end-round; at += round {
 		add(2, workload.Kind(remote.FanOut), at+100*milli, second, "", client.Available, client.Available)
 		c.Faults = append(c.Faults, netsim.Fault{Kind: netsim.Clog, Nodes: servers, Peers: servers, At: at + 100*milli, For: 300 * milli})
@@ -57,7 +57,7 @@ func (s Scenario) drawPatterns(number uint64) lab.Case {
 	if draw.Below(2) == 0 {
 		add(operatorClient, rejoin, end+2*second, patience, "")
 	}
-	add(4, workload.Kind(remote.Queue), workloadStart+round/4, 2*round, "", client.Strong) // the clients arrive between two clogs
+	add(4, workload.Kind(remote.Queue), workloadStart+round/4, 2*round, "") // the clients arrive between two clogs
 	slices.SortStableFunc(c.Operations, func(a, b lab.Operation) int { return a.Client - b.Client })
 	return c
 }

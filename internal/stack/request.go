@@ -31,7 +31,7 @@ const (
 // is configured with only the operation's node.
 type request struct {
 	workload.Request
-	setting  client.Consistency // "" is client.Default
+	setting  client.Consistency // client.Available, or "" for strong
 	waits    bool               // it waits for the lease that it acquires
 	canceled bool               // it has no deadline, and is canceled after its timeout
 }
@@ -96,13 +96,13 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 	switch {
 	case o.Node >= s.nodes:
 		return nil, fmt.Errorf("an operation must name one of the first %d servers", s.nodes)
-	case r.setting != "" && r.setting != client.Strong && r.setting != client.Available:
-		return nil, fmt.Errorf("the setting must be strong or available, or absent for the default; got %q", r.setting)
+	case r.setting != "" && r.setting != client.Available:
+		return nil, fmt.Errorf("the setting must be available, or absent for strong; got %q", r.setting)
 	case r.isForOperator() != (o.Client == operatorClient):
 		return nil, fmt.Errorf("reshards and procedures belong to client %s, which sends nothing else", workload.ClientName(operatorClient))
-	case r.Kind == workload.Wait, r.Default, r.Stream, r.Garbled,
+	case r.Kind == workload.Wait, r.Plain, r.Stream, r.Garbled,
 		r.Concern == "1", r.Concern == "local", r.Quorum && r.Kind != workload.Write:
-		return nil, errors.New("the Go client decides about wait, default, stream, garbled, w=1, w=local and the quorum of a read; use waits, setting=strong or setting=available")
+		return nil, errors.New("the Go client decides about wait, plain, stream, garbled, w=1, w=local and the quorum of a read; use waits or setting=available")
 	case r.waits && acquisition(r.Changes) == nil:
 		return nil, errors.New("only a write that acquires a lease can have the flag waits")
 	case r.ID != "" && r.ID != workload.AutoID && acquisition(r.Changes) != nil:

@@ -4,7 +4,6 @@ package stack
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/sequitur-kv/sequitur/client"
@@ -22,10 +21,8 @@ const (
 	// A patient call succeeds if a majority of each shard has been connected, undisturbed and reachable from the
 	// application for recoveryTime.
 	ruleServes = "stack.majority_serves"
-	// Under the same condition, a default write is a command, and a default Get is served by a node with a quorum.
-	ruleUsesQuorum = "stack.default_uses_quorum"
-	// A patient call of a new session that needs no quorum succeeds if only the links between the servers are cut.
-	ruleFallsBack = "stack.one_replica_serves"
+	// A patient causal call of a new session succeeds if only the links between the servers are cut.
+	ruleOneReplica = "stack.one_replica_serves"
 	// No valid call fails with client.Invalid or client.Denied.
 	ruleAccepted = "stack.valid_call_accepted"
 	// A node that has been secured rejects a client without the secret, and in the end one without TLS.
@@ -63,10 +60,8 @@ func (r *run) checkService() *lab.Failure {
 			return r.failure(rulePattern, c, c.reply.Violation)
 		case (c.reply.Code == client.Invalid || c.reply.Code == client.Denied) && c.status() != oracle.Reused:
 			return r.failure(ruleAccepted, c, fmt.Sprintf("%s failed with the code %q", c.name, c.reply.Code))
-		case c.didWithoutQuorum() && r.mustUseQuorum(c):
-			return r.failure(ruleUsesQuorum, c, fmt.Sprintf("%s did without a quorum, although %s", c.name, healthy))
 		case !c.succeeded() && r.mustSucceedWithoutQuorum(c):
-			return r.failure(ruleFallsBack, c, fmt.Sprintf("%s did not succeed, although it needs only one replica, and all were up", c.name))
+			return r.failure(ruleOneReplica, c, fmt.Sprintf("%s did not succeed, although it needs only one replica, and all were up", c.name))
 		case c.reply.RecordsLeft > 0 && r.faultsDuring(0, c.returned).None():
 			const text = "%v after the last client has closed, the nodes still hold %d of %d bytes of idempotency records"
 			return r.failure(ruleReleases, c, fmt.Sprintf(text, remote.ReleaseTime, c.reply.RecordsLeft, c.reply.RecordsMade))
@@ -101,24 +96,6 @@ func (c *call) succeeded() bool {
 	return status == oracle.OK && (!c.final || !c.reply.Stale && !c.reply.Torn) || status == oracle.Failed || status == oracle.Reused
 }
 
-// didWithoutQuorum reports whether a call with the default setting has fallen back.
-func (c *call) didWithoutQuorum() bool {
-	if c.Consistency != "" || len(c.Keys) != 1 || c.reply.Code != "" {
-		return c.reply.FellBack
-	}
-	return !slices.ContainsFunc(c.reply.Attempts, func(a remote.Attempt) bool {
-		return (a.Status == http.StatusOK || a.Status == http.StatusNotFound) && !a.NoQuorum
-	})
-}
-
-// mustUseQuorum reports whether a default call had to find a quorum. A read settles for less when its time is up, and
-// if only a node without a quorum has the writes that it depends on.
-func (r *run) mustUseQuorum(c *call) bool {
-	damage := r.damageDuring(c.invoked-recoveryTime, c.returned)
-	mayGiveUp := c.Changes == nil && ((c.returned-c.invoked).Duration() >= c.Timeout || r.mayNeedBrokenNode(c))
-	return !mayGiveUp && r.hadMajorities(c, damage)
-}
-
 // mustSucceed reports whether a call had to succeed.
 func (r *run) mustSucceed(c *call) bool {
 	hadTime := c.final || c.Timeout >= patience.Duration() || r.hadTimeToLearn(c)
@@ -128,16 +105,15 @@ func (r *run) mustSucceed(c *call) bool {
 	// Without an idempotency key, a write cannot be repeated if it meets a broken node, or a connection that a fault has
 	// broken at any time before.
 	from := c.invoked - recoveryTime
-	repeatable := c.Changes == nil || !c.WithoutID && (c.Consistency != client.Available || c.isCommand() || c.resetsOneKey())
+	repeatable := c.Changes == nil || !c.WithoutID && c.isCommand()
 	if !repeatable && !r.faultsDuring(0, c.returned).None() {
 		return false
 	}
 	if c.final || r.wasUndisturbed(from, c.returned) {
 		return true
 	}
-	// A watch and a backup may wait for any node, and so may w=all. A plain write is not repeated if its node cannot
-	// reach the replicas of its write concern.
-	if c.Method == remote.Watch || c.Method == remote.Backup || c.Concern == "all" || c.Concern != "" && !c.isCommand() {
+	// A watch and a backup may wait for any node, and so may w=all.
+	if c.Method == remote.Watch || c.Method == remote.Backup || c.Concern == "all" {
 		return false
 	}
 	// The manual promises service throughout a rolling restart, if nothing else fails.
@@ -161,23 +137,34 @@ func (r *run) mayFindLeaseHeld(c *call) bool {
 	})
 }
 
-// resetsOneKey reports whether a call is a Put or Delete without a condition.
-func (c *call) resetsOneKey() bool {
-	return len(c.Changes) == 1 && !oracle.NeedsQuorum(c.Changes) && (c.Changes[0].Action == oracle.Put || c.Changes[0].Action == oracle.Delete)
+// needsOneReplica reports whether a call is a causal read or write of one key. A write must come from a new client, since
+// it is not repeated if a fault has broken its connection.
+func (r *run) needsOneReplica(c *call) bool {
+	if c.Changes == nil {
+		return len(c.Keys) == 1 && c.Consistency == client.Available
+	}
+	var h oracle.History
+	for _, other := range r.calls {
+		h.Calls = append(h.Calls, oracle.Call{Invoked: other.invoked.Duration(), Changes: other.Changes})
+	}
+	return len(c.Changes) == 1 && !c.isCommand() && c.Concern == "" && c.Store.Name == "" && !h.MayBeGuarded(c.Changes[0].Key, c.returned.Duration())
+}
+
+// isCutBetweenServers reports whether a fault only cuts links between servers.
+func (r *run) isCutBetweenServers(f *netsim.Fault) bool {
+	return (f.Kind == netsim.Block || f.Kind == netsim.Isolate) && f.Peers != 0 && !(f.Nodes | f.Peers).Has(r.app())
 }
 
 // mustSucceedWithoutQuorum reports whether a call needs only one replica, and the only recent faults are lasting cuts
 // between servers.
 func (r *run) mustSucceedWithoutQuorum(c *call) bool {
-	isPlainWrite := c.resetsOneKey() && c.ID == "" && !c.WithoutID && c.Concern == "" && !c.NeedQuorum
-	if !isPlainWrite && len(c.Keys) != 1 || c.hasToken || c.Consistency == client.Strong || c.Timeout < patience.Duration() ||
+	if c.hasToken || c.Timeout < patience.Duration() || !r.needsOneReplica(c) ||
 		r.procedure != "" || r.operator.reshardedAt != 0 || r.shards > 1 || len(r.diskLosses()) > 0 {
 		return false
 	}
 	from := c.invoked - recoveryTime
 	return from > formedBy && !slices.ContainsFunc(r.faults, func(f netsim.FaultReport) bool {
-		isCut := (f.Effect.Kind == netsim.Block || f.Effect.Kind == netsim.Isolate) && f.Effect.Peers != 0 && !(f.Effect.Nodes | f.Effect.Peers).Has(r.app())
-		return impact.Overlaps(&f, from, c.returned) && (!isCut || f.Began > from) || f.Touched > 0 && f.Began < formedBy
+		return impact.Overlaps(&f, from, c.returned) && (!r.isCutBetweenServers(&f.Effect) || f.Began > from) || f.Touched > 0 && f.Began < formedBy
 	})
 }
 
@@ -191,10 +178,14 @@ func (r *run) mayNeedBrokenNode(c *call) bool {
 }
 
 // couldDiscover reports whether the client of a call knew all nodes, or could discover them at its only one. That node
-// may be cut off from the others.
+// must be healthy, but may be cut off from the others.
 func (r *run) couldDiscover(c *call, damage *impact.Damage) bool {
 	if dead := r.operator.replaced; c.node < 0 || dead != nil && dead.node == c.node {
 		return c.node < 0
+	}
+	if r.procedure == "" && r.operator.reshardedAt == 0 {
+		uncut := slices.DeleteFunc(r.faultReports(), func(f netsim.FaultReport) bool { return r.isCutBetweenServers(&f.Effect) })
+		damage = impact.DamageDuring(uncut, r.servers(), c.invoked-recoveryTime, c.returned)
 	}
 	return damage.Tolerable(func(broken netsim.NodeSet) bool { return !broken.Has(netsim.NodeID(c.node)) })
 }
@@ -230,8 +221,8 @@ func (r *run) wasUndisturbed(from, to netsim.Time) bool {
 		(o.replaced == nil || o.replaced.from > to)
 }
 
-// faultsDuring returns the damage that faults have done in a period.
-func (r *run) faultsDuring(from, to netsim.Time, outages ...outage) *impact.Damage {
+// faultReports returns a copy of the faults, with the effects that they may have on the cluster.
+func (r *run) faultReports() []netsim.FaultReport {
 	reports := slices.Clone(r.faults)
 	for i := range reports {
 		switch f := &reports[i]; {
@@ -241,6 +232,12 @@ func (r *run) faultsDuring(from, to netsim.Time, outages ...outage) *impact.Dama
 			f.Ended = r.ChaosEnd
 		}
 	}
+	return reports
+}
+
+// faultsDuring returns the damage that faults have done in a period.
+func (r *run) faultsDuring(from, to netsim.Time, outages ...outage) *impact.Damage {
+	reports := r.faultReports()
 	for _, o := range outages {
 		stop := netsim.Fault{Kind: netsim.Stop, Nodes: netsim.Nodes(netsim.NodeID(o.node))}
 		reports = append(reports, netsim.FaultReport{Effect: stop, Began: o.from, Ended: o.to, Touched: 1})

@@ -105,7 +105,6 @@ func (r *run) describe(c *call, separator string) string {
 		words := []string{fmt.Sprintf("%.3f s %s %s at %s:", sinceStart(a.Sent).Duration().Seconds(), a.Method, a.Target, a.Node)}
 		words = appendIf(words, a.Status != 0, fmt.Sprint(a.Status))
 		words = appendIf(words, a.Replayed, "replayed")
-		words = appendIf(words, a.NoQuorum, "without a quorum")
 		words = appendIf(words, a.Status == 0 || a.Status >= 500, a.Error)
 		parts = append(parts, strings.Join(words, " "))
 	}
@@ -146,9 +145,8 @@ func (c *call) describeResult() string {
 	result := c.forOracle()
 	words := []string{c.status().String()}
 	words = appendIf(words, c.reply.Committed, "committed")
-	words = appendIf(words, c.reply.FellBack, "fell back")
 	words = appendIf(words, c.reply.Stale, "stale")
-	words = appendIf(words, c.reply.Torn, "torn")
+	words = appendIf(words, c.reply.Torn, "several pages")
 	if !c.status().Definite() {
 		return strings.Join(words, ", ") + " (" + c.reply.Error + ")"
 	}
@@ -167,7 +165,6 @@ const (
 	CountRequired    = "calls that had to succeed"
 	CountUnderFaults = "calls that had to succeed despite a fault or a procedure"
 	CountRetried     = "writes that were repeated after an unknown outcome"
-	CountFellBack    = "writes that fell back"
 	CountSteps       = "steps of lasting watches"
 	CountBackups     = "backups"
 	CountProcedures  = "procedures"
@@ -193,7 +190,7 @@ const (
 // Counts returns the names of the rows.
 func Counts() []string {
 	return []string{
-		CountCalls, CountSucceeded, CountRequired, CountUnderFaults, CountRetried, CountFellBack, CountSteps, CountBackups, CountProcedures,
+		CountCalls, CountSucceeded, CountRequired, CountUnderFaults, CountRetried, CountSteps, CountBackups, CountProcedures,
 		CountWaits, CountLowDisks, CountOutOfSpace, CountLowMemory, CountLoading, CountAimed, CountStaleNames, CountForeign,
 		CountRebalanced, CountLearned, CountReleased, CountPatterns, CountIdlePatterns,
 	}
@@ -236,9 +233,8 @@ func (r *run) count(result *lab.Result) {
 			return strings.Contains(a.Error, "belongs to another cluster")
 		}))
 		wasRefused := slices.ContainsFunc(c.reply.Attempts, func(a remote.Attempt) bool { return a.Code == string(client.Unavailable) })
-		count(CountRebalanced, c.Store.Balanced && wasRefused && c.reply.Committed && r.mustUseQuorum(c))
+		count(CountRebalanced, c.Store.Balanced && wasRefused && c.reply.Committed && required)
 		count(CountLearned, required && c.Canceled)
-		count(CountFellBack, c.reply.FellBack)
 		count(CountBackups, c.Method == remote.Backup && c.succeeded())
 		if attempts := c.reply.Attempts; c.Changes != nil && len(attempts) > 1 {
 			count(CountRetried, slices.ContainsFunc(attempts[:len(attempts)-1], func(a remote.Attempt) bool {

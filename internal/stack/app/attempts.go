@@ -24,7 +24,6 @@ import (
 type attemptLog struct {
 	mu        sync.Mutex
 	all       []remote.Attempt
-	torn      bool
 	lastWrite response
 	waited    atomic.Bool // a node has held a request in the queue of a lease
 }
@@ -33,7 +32,6 @@ type attemptLog struct {
 type response struct {
 	effect
 	Error, Code         string
-	Torn                bool
 	Replaced, DoesExist bool
 	Results             []effect
 }
@@ -68,11 +66,11 @@ func (l *attemptLog) last() response {
 	return l.lastWrite
 }
 
-// isTorn reports whether a listing has received a torn page, or more than one page.
-func (l *attemptLog) isTorn() bool {
+// hasSeveralPages reports whether a listing has requested more than one page.
+func (l *attemptLog) hasSeveralPages() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.torn || slices.ContainsFunc(l.all, func(a remote.Attempt) bool { return a.Target != l.all[0].Target })
+	return slices.ContainsFunc(l.all, func(a remote.Attempt) bool { return a.Target != l.all[0].Target })
 }
 
 // loggingTransport records requests in the attemptLog of their context.
@@ -156,8 +154,8 @@ func (t loggingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	_ = json.Unmarshal(body, &decoded) // the client handles an invalid response
 	decoded.Revision = cmp.Or(decoded.Revision, client.Revision(received.Header.Get("Sequitur-Revision")))
 	a.Status, a.Code, a.Error = received.StatusCode, decoded.Code, decoded.Error
-	a.Replayed, a.NoQuorum = received.Header.Get("Idempotent-Replayed") != "", received.Header.Get("Sequitur-Quorum") == "none"
-	if log.torn = log.torn || decoded.Torn; r.Method == log.all[0].Method { // others renew a lease, or merge tokens
+	a.Replayed = received.Header.Get("Idempotent-Replayed") != ""
+	if r.Method == log.all[0].Method { // others renew a lease, or merge tokens
 		log.lastWrite = decoded
 	}
 	return received, nil

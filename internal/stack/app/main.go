@@ -48,7 +48,6 @@ type store struct {
 	*client.Store
 	config    remote.Store
 	transport http.RoundTripper
-	fellBack  bool // in the current call
 }
 
 func main() {
@@ -90,7 +89,7 @@ func (a *app) run(call *remote.Call) *remote.Reply {
 		err = s.read(ctx, call, reply)
 	case remote.List:
 		err = s.list(ctx, call, reply)
-		reply.Torn = log.isTorn()
+		reply.Torn = log.hasSeveralPages()
 	case remote.Watch:
 		err = newFollower(ctx, s, call.Revisions).next(ctx, reply)
 	case remote.Follow:
@@ -155,10 +154,7 @@ func newStore(config remote.Store, b *balancer) *store {
 	}
 	s := &store{config: config, transport: transport}
 	var err error
-	s.Store, err = client.New(client.Config{
-		Nodes: nodes, Secret: config.Secret, TLS: trusted, Transport: s.transport,
-		OnFallback: func(string) { s.fellBack = true },
-	})
+	s.Store, err = client.New(client.Config{Nodes: nodes, Secret: config.Secret, TLS: trusted, Transport: s.transport})
 	must(err)
 	return s
 }

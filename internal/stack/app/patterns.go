@@ -19,7 +19,7 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/stack/remote"
 )
 
-// callTimeout limits each call of a pattern. It leaves time to retry a plain write after a lost response.
+// callTimeout limits each call of a pattern. It leaves time to retry a command after a lost response.
 const callTimeout = 5 * time.Second
 
 // ledger holds the keys that the patterns have written.

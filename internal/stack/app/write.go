@@ -15,7 +15,6 @@ import (
 
 // write applies the changes of a call with the method that an application would use for them.
 func (a *app) write(ctx context.Context, s *store, call *remote.Call, log *attemptLog, reply *remote.Reply) error {
-	s.fellBack = false
 	options := writeOptions(call, reply)
 	var returned func(r *remote.Result) // overwrites the fields that the method has returned
 	outputs := keyOutputs{}
@@ -25,7 +24,6 @@ func (a *app) write(ctx context.Context, s *store, call *remote.Call, log *attem
 	} else {
 		returned, err = a.writeParts(ctx, s, call, options, outputs)
 	}
-	reply.FellBack = s.fellBack
 	if failure, _ := errors.AsType[*client.Error](err); errors.Is(err, client.NotMet) {
 		reply.Results = []remote.Result{{Key: failure.Key, Value: failure.Value, Existed: failure.Value != ""}}
 		reply.Results[0].Revision = log.last().Revision

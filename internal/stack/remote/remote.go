@@ -101,13 +101,12 @@ type Reply struct {
 	RecordsMade, RecordsLeft int
 
 	Entries   []Entry // after a read: the keys that exist, in the order of the listing
-	Torn      bool    // they come from a torn page, or from several pages
+	Torn      bool    // they come from several pages
 	Stale     bool    // a backup has found no quorum
 	Unchanged bool    // Follow: there was no step
 
 	Results   []Result // after a write: one for each change, or for the failed one; nil if the response lacks them
 	Committed bool     // see client.Committed
-	FellBack  bool     // see client.Config.OnFallback
 
 	Attempts []Attempt
 	Waited   bool // a node has held one of its requests in the queue of a lease
@@ -138,5 +137,4 @@ type Attempt struct {
 	Code           string // the error code of the response
 	Error          string // its error text, or why there was none
 	Replayed       bool   // the response repeats an earlier one
-	NoQuorum       bool   // the node has served a read without a quorum
 }

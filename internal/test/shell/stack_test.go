@@ -203,8 +203,6 @@ func TestStackFindsPlanted(t *testing.T) {
 		"ready-without-hearing":  "stack-rollout",
 	}
 	for name, rule := range map[string]string{
-		"writes-at-isolated-node":     "stack.default_uses_quorum",
-		"reads-at-isolated-node":      "stack.default_uses_quorum",
 		"double-write-while-securing": "oracle.exactly_once",
 
 		"canceled-call-teaches-nothing": "stack.canceled_calls_fail_over",
@@ -217,19 +215,18 @@ func TestStackFindsPlanted(t *testing.T) {
 		"unknown-outcome-overwritten":  "oracle.",
 
 		// These can violate any rule.
+		"causal-write-repeated":               "",
 		"client-ignores-cluster":              "",
 		"commit-group-keeps-forget":           "",
 		"held-response-shares-token":          "",
 		"lease-counts-from-response":          "",
 		"merged-batch-claims-next-write":      "",
 		"pending-records-count-as-durable":    "",
-		"plain-update-retried-without-key":    "",
 		"ready-through-relay":                 "",
 		"ready-without-hearing":               "",
 		"response-replaces-concurrent-tokens": "",
 		"silence-proves-restore":              "",
 		"transact-skips-missing-keys":         "",
-		"write-never-falls-back":              "",
 	} {
 		t.Run(name, func(t *testing.T) {
 			overlay, err := planted.Overlay("../../..", "testdata/"+name+".txt", t.TempDir())

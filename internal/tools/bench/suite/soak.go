@@ -13,8 +13,8 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/test/load"
 )
 
-// benchSoak runs the soak test: a cluster in three regions serves default clients through an upgrade and through
-// faults. Every shard keeps a quorum throughout, so no call may fail.
+// benchSoak runs the soak test: a cluster in three regions serves clients through an upgrade and through faults. Every
+// shard keeps a quorum throughout, so no call may fail. Only the outcome of a causal write may be unknown.
 func benchSoak(o options, w io.Writer) (err error) {
 	if o.rate < 1 || o.period < 2*samplingInterval {
 		return fmt.Errorf("-rate must be positive and -for at least %v, got %d and %v", 2*samplingInterval, o.rate, o.period)

@@ -40,11 +40,12 @@ type soakCaller struct {
 	record *soakRecord
 	store  *client.Store
 	region int
+	causal bool // ctx has the setting client.Available
 }
 
 // call runs and records a call of the client.
 func (c soakCaller) call(method, key string, fn func(context.Context) error) soakCall {
-	return c.record.call(c.ctx, soakCall{region: c.region, method: method, key: key}, fn)
+	return c.record.call(c.ctx, soakCall{region: c.region, causal: c.causal, method: method, key: key}, fn)
 }
 
 // newSoakLoad creates the clients, and writes the initial values.
@@ -59,7 +60,9 @@ func newSoakLoad(ctx context.Context, c *soakCluster, record *soakRecord, docume
 		l.stores = append(l.stores, store)
 	}
 	for n := range soakSessions {
-		l.sessions = append(l.sessions, &soakSession{soakCaller: l.newCaller(ctx, n%soakRegions), number: n})
+		caller := l.newCaller(client.WithConsistency(ctx, client.Available), n%soakRegions)
+		caller.causal = true
+		l.sessions = append(l.sessions, &soakSession{soakCaller: caller, number: n})
 	}
 	first := l.sessions[0]
 	for key := range soakSharedKeys {
@@ -75,7 +78,6 @@ func (c *soakCluster) newClient(region int, record *soakRecord) (*client.Store, 
 	// The nodes ignore the secret. It tells the network where a connection comes from, so that the client can keep its
 	// own transport.
 	config := client.Config{Region: regionName(region), Secret: "client-in-" + regionName(region)}
-	config.OnFallback = func(key string) { record.reportFallback(region, key) }
 	c.network.AddClient(config.Secret, soakNodes+region)
 	var backends []string
 	for i := region; i < soakNodes; i += soakRegions {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/checker"
+	"github.com/sequitur-kv/sequitur/client"
 )
 
 // soakCallTimeout ends the calls that have no time limit of their own, such as Acquire. It is far longer than the
@@ -37,7 +38,7 @@ type soakRecord struct {
 	violations []string
 	failures   []string            // the calls that failed
 	slow       []string            // the calls that succeeded after slowCallThreshold
-	fallbacks  []string            // the writes that found no quorum, and became plain writes
+	unknown    []string            // the causal writes with an unknown outcome, which the client does not repeat
 	calls      map[string]int      // by method
 	slowest    map[string]soakCall // by kind of fault
 	stream     *checker.Stream     // checks the operations on keys that all sessions share
@@ -54,6 +55,7 @@ type faultRecord struct {
 // soakCall is a call of a client.
 type soakCall struct {
 	region      int
+	causal      bool
 	method, key string
 	from, to    time.Time
 	err         error
@@ -138,7 +140,7 @@ func (s *soakRecord) faultSince(t time.Time) faultRecord {
 	return found
 }
 
-// call runs fn as the call c, and records its duration and its error. Any error fails the soak test.
+// call runs fn as the call c, and records its duration and its error.
 func (s *soakRecord) call(ctx context.Context, c soakCall, fn func(context.Context) error) soakCall {
 	limited, cancel := context.WithTimeout(ctx, soakCallTimeout)
 	defer cancel()
@@ -158,6 +160,8 @@ func (s *soakRecord) addCall(c soakCall) {
 	s.calls[c.method]++
 	fault, m := s.faultSince(c.from), &s.measured[len(s.measured)-1]
 	switch {
+	case c.causal && errors.Is(c.err, client.Unknown):
+		s.note(&s.unknown, "unknown outcome", c.describe(fault))
 	case c.err != nil:
 		m.failed++
 		s.note(&s.failures, "FAILED CALL", fmt.Sprintf("%s: %v", c.describe(fault), c.err))
@@ -189,14 +193,6 @@ func (s *soakRecord) reportViolation(format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.note(&s.violations, "VIOLATION", fmt.Sprintf(format, args...))
-}
-
-// reportFallback records that the client of a region wrote key without a quorum.
-func (s *soakRecord) reportFallback(region int, key string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	fault := s.faultSince(time.Now())
-	s.note(&s.fallbacks, "fallback", fmt.Sprintf("a write of %s in %s found no quorum (%s)", key, regionName(region), fault.name))
 }
 
 // addToHistory passes a read or write of a shared key to the consistency checker, and prints a violation as soon as the
@@ -235,7 +231,7 @@ func (s *soakRecord) reportCalls() error {
 	for _, method := range slices.Sorted(maps.Keys(s.calls)) {
 		fmt.Fprintf(table, " %d %s,", s.calls[method], method)
 	}
-	fmt.Fprintf(table, " of which %d failed and %d fell back to a plain write\n", len(s.failures), len(s.fallbacks))
+	fmt.Fprintf(table, " of which %d failed and %d were causal writes with an unknown outcome\n", len(s.failures), len(s.unknown))
 	return table.Flush()
 }
 

@@ -22,8 +22,8 @@ const (
 // soakSession gets, puts and deletes keys in the soak test. It tracks the expected values of the keys that only it
 // writes.
 //
-// Its writes are plain, since the shards span regions. It makes no call that needs a quorum, because such a call must
-// wait for the session's earlier writes, which a mute node cannot replicate.
+// Its calls are causal. It makes none that needs a quorum, because such a call must wait for the session's
+// earlier writes, which a mute node cannot replicate.
 type soakSession struct {
 	soakCaller
 	number int

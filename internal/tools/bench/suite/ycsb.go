@@ -75,7 +75,7 @@ func selectYCSBWorkloads(names []string) (selected []ycsbWorkload, err error) {
 }
 
 func (c *ycsbComparison) measureAll() {
-	strong, causal := newYCSBEntrant("Sequitur, strong", nil), newYCSBEntrant("Sequitur, default", nil)
+	strong, causal := newYCSBEntrant("Sequitur, strong", nil), newYCSBEntrant("Sequitur, causal reads", nil)
 	c.entrants = []*ycsbEntrant{strong, causal}
 	c.measureSystem(startSequiturTargets, strong, causal)
 	if c.rivals {

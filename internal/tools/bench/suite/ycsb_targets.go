@@ -3,9 +3,7 @@ package suite
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
@@ -27,19 +25,19 @@ func newYCSBTarget(sys *systemUnderTest, c RecordClient, data *records) (*ycsbTa
 	return t, err
 }
 
-// startSequiturTarget starts a cluster on disk, and returns it with a client in the default setting.
+// startSequiturTarget starts a cluster on disk, and returns it with a client whose reads are causal.
 func startSequiturTarget(sys *systemUnderTest, shards, count int) (*ycsbTarget, error) {
 	if _, err := sys.startCluster(shards*replicas, shards, true); err != nil {
 		return nil, err
 	}
-	c, err := sys.newSequiturClient(client.Default)
+	c, err := sys.newSequiturClient(client.Available)
 	if err != nil {
 		return nil, err
 	}
 	return newYCSBTarget(sys, c, newRecords(count))
 }
 
-// startSequiturTargets returns one cluster twice: with a client in the strong setting, and in the default setting.
+// startSequiturTargets returns one cluster twice: with linearizable reads, and with causal ones.
 func startSequiturTargets(sys *systemUnderTest, count int) ([]*ycsbTarget, error) {
 	causal, err := startSequiturTarget(sys, 1, count)
 	if err != nil {
@@ -72,18 +70,11 @@ func startNATSTargets(sys *systemUnderTest, count int) ([]*ycsbTarget, error) {
 }
 
 // sequiturClient implements RecordClient with the Go client.
-type sequiturClient struct {
-	store    *client.Store
-	fellBack atomic.Bool
-}
+type sequiturClient struct{ store *client.Store }
 
-func (sys *systemUnderTest) newSequiturClient(consistency client.Consistency) (_ RecordClient, err error) {
+func (sys *systemUnderTest) newSequiturClient(reads client.Consistency) (_ RecordClient, err error) {
 	c := new(sequiturClient)
-	c.store, err = client.New(client.Config{
-		Nodes:       sys.cluster.Addresses,
-		Consistency: consistency,
-		OnFallback:  func(string) { c.fellBack.Store(true) },
-	})
+	c.store, err = client.New(client.Config{Nodes: sys.cluster.Addresses, Consistency: reads})
 	if err == nil {
 		sys.onCleanup(c.Close)
 	}
@@ -109,13 +100,9 @@ func (c *sequiturClient) Read(ctx context.Context, key string) (value string, er
 	return value, err
 }
 
-// Write fails after a fallback, because the other stores always wait for a majority.
+// Write is a command with every setting, because the other stores always wait for a majority.
 func (c *sequiturClient) Write(ctx context.Context, key, value string) error {
-	err := c.store.Put(ctx, key, value)
-	if err == nil && c.fellBack.Load() {
-		err = errors.New("a write found no quorum, and fell back to a single replica")
-	}
-	return err
+	return c.store.Put(ctx, key, value, client.RequireQuorum())
 }
 
 func (c *sequiturClient) Modify(ctx context.Context, key string, change func(string) (string, error)) error {

@@ -59,13 +59,12 @@ func count(store *client.Store, name string) {
 			break
 		}
 	}
-	var naming client.Option
 	if name == counters[0] { // the other counter repeats its writes, and hardly meets Unknown
-		// Only a plain write is settled once it has returned Unknown. A command may be committed later.
-		ctx, naming = client.WithConsistency(ctx, client.Available), client.WithoutIdempotencyKey()
+		// Only a causal write is settled once it has returned Unknown. A command may be committed later.
+		ctx = client.WithConsistency(ctx, client.Available)
 	}
 	for next := seen[name] + 1; ; next++ {
-		switch err := store.Put(ctx, name, next, naming); {
+		switch err := store.Put(ctx, name, next); {
 		case errors.Is(err, client.Unknown):
 			sim.Reached("client.unknown")
 			var now int
@@ -109,7 +108,7 @@ func front(store *client.Store, passes bool) {
 	if passes {
 		asking.Transport = client.Transport{}
 	}
-	ctx := client.WithSession(context.Background())
+	ctx := client.WithSession(client.WithConsistency(context.Background(), client.Available))
 	written := 0
 	for next := 1; ; next++ {
 		r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprint("http://b1:8080/?n=", next), nil)

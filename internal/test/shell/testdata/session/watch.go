@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"sync"
@@ -38,7 +39,7 @@ func watch(store *client.Store, name string) {
 	go func() {
 		for ; ; time.Sleep(3 * pause) {
 			at := time.Now()
-			if writer.Put(context.Background(), name, at.UnixMilli(), client.WaitForMajority(), client.WithoutIdempotencyKey()) == nil {
+			if writer.Put(context.Background(), name, at.UnixMilli(), client.WaitForMajority()) == nil {
 				mu.Lock()
 				answered = append(answered, [2]time.Time{at, time.Now()})
 				mu.Unlock()
@@ -63,14 +64,15 @@ func watch(store *client.Store, name string) {
 	}
 }
 
-// write is for the same runs: a node that hangs may delay one write, and fails none.
+// write is for the same runs: a node that hangs may delay one write, whose outcome is then unknown. It fails no other.
 func write(store *client.Store, name string) {
-	plain := client.WithConsistency(context.Background(), client.Available) // a command fails over without that delay
+	causal := client.WithConsistency(context.Background(), client.Available) // a command fails over without that delay
 	for late := 0; ; time.Sleep(3 * pause) {
 		begin := time.Now()
-		err := store.Put(client.WithSession(plain), name, 1)
-		sim.Always(err == nil, "fails", "a write fails: %v", err)
-		if took := time.Since(begin); took >= 3*time.Second {
+		err := store.Put(client.WithSession(causal), name, 1)
+		took := time.Since(begin)
+		sim.Always(err == nil || errors.Is(err, client.Unknown) && took >= 3*time.Second, "fails", "a write fails: %v", err)
+		if took >= 3*time.Second {
 			sim.Reached("write.late")
 			late++
 			sim.Always(late == 1, "sticks", "a second write takes %v", took)
