@@ -165,7 +165,7 @@ func TestWriteRetries(t *testing.T) {
 		{"a counter beside values is not", causal(write(client.Put("a", 1), client.Add("b", 1))), nil, []string{written}, "id1 0s", nil, 0},
 		{"nor is a condition", causal(put(absent)), nil, []string{done}, "id1 0s", nil, 0},
 		{"nor a bound", causal(add(client.AtLeast(0))), nil, []string{done}, "id1 0s", nil, 0},
-		{"nor KeepTTL", causal(put(client.KeepTTL())), nil, []string{written}, "id1 0s", nil, 0},
+		{"nor KeepTTL", causal(put(client.KeepTTL())), nil, []string{`200 {"results":[{}]}`}, "id1 0s", nil, 0},
 		{"nor RequireQuorum", causal(put(quorum)), nil, []string{done}, "id1 0s", nil, 0},
 		{"nor an own id", causal(put(own)), nil, []string{done}, "id1 0s", nil, 0},
 		{"an unknown setting", with("eventual", put()), nil, []string{done}, "", client.Invalid, 0},

@@ -78,7 +78,7 @@ func TestServices(t *testing.T) {
 
 // TestHandler checks that the response carries the session however the handler starts its response.
 func TestHandler(t *testing.T) {
-	s := &scriptedTransport{lines: map[string][]string{"a": {`200 {"doesExist":true,"value":7,"causal-metadata":"store-one-xy-2"}`}}}
+	s := &scriptedTransport{lines: map[string][]string{"a": {`200 {"doesExist":true,"value":7,"committed":true,"causal-metadata":"store-one-xy-2"}`}}}
 	store := open(t, client.Config{Nodes: []string{"a"}, Transport: s})
 	for name, end := range map[string]func(http.ResponseWriter){
 		"nothing": func(http.ResponseWriter) {},

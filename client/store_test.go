@@ -139,7 +139,7 @@ func TestProxyChangesPath(t *testing.T) {
 	}
 }
 
-// TestNodesStop stops nodes one after another under load. No call may fail, and no write may be lost.
+// TestNodesStop stops a node of each shard under load. No call may fail, and no write may be lost.
 func TestNodesStop(t *testing.T) {
 	nodes := storetest.Start(t, 6, 2).Nodes
 	store := open(t, client.Config{Nodes: []string{nodes[0].Address, nodes[1].Address}})
@@ -170,8 +170,9 @@ func TestNodesStop(t *testing.T) {
 			}
 		}()
 	}
+	ofOtherShard := slices.IndexFunc(nodes, func(n *storetest.Node) bool { return n.Shard() != nodes[1].Shard() })
 	nodes[1].Stop()
-	nodes[4].Stop()
+	nodes[ofOtherShard].Stop()
 	close(over)
 	for range 4 {
 		if <-counts == 0 {

@@ -140,7 +140,8 @@ export class Nodes {
       throw new Error("its status has no min-release; upgrade it to release 0.7.0 or later");
     }
     node.recordStatus(response.status, status);
-    const shards = Array.isArray(status?.nodes) ? status.nodes.map((member) => member["shard-id"]).filter(Boolean) : [];
+    const members = status && Array.isArray(status.nodes) ? status.nodes : [];
+    const shards = members.map((member) => member["shard-id"]).filter(Boolean);
     if (shards.length > 0) this.multiRegion = shards.every((shard) => status?.["multi-region-shards"]?.includes(shard));
     return status;
   }
