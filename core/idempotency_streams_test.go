@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/core/causal"
 	inner "github.com/sequitur-kv/sequitur/core/hidden"
 	"github.com/sequitur-kv/sequitur/core/hlc"
 	"github.com/sequitur-kv/sequitur/core/shard"
@@ -23,9 +24,9 @@ func addOnStream(n int, keys []string) wire.Write {
 	return wire.Write{ID: streamKey(n), Changes: changeEach(keys, wire.Change{Action: wire.Add, Amount: 1})}
 }
 
-// putOnStream returns call n of a stream, a plain write that sets the key k to n.
+// putOnStream returns call n of a stream, which sets the key k to n.
 func putOnStream(n int) wire.Write {
-	return wire.Write{ID: streamKey(n), Alone: true, Changes: []wire.Change{{Key: "k", Action: wire.Put, Value: []byte(strconv.Itoa(n))}}}
+	return wire.Write{ID: streamKey(n), Changes: []wire.Change{{Key: "k", Action: wire.Put, Value: []byte(strconv.Itoa(n))}}}
 }
 
 func (c *cluster) wantWriteStatus(node string, w wire.Write, want wire.Status) {
@@ -118,33 +119,19 @@ func TestStreamSpansReshard(t *testing.T) {
 	})
 }
 
-// The calls of a stream may belong to different sessions, so a later call can have the earlier timestamp.
+// Release 0.7.0 records plain writes on streams too. Their calls may belong to different sessions, so a later call can
+// have the earlier timestamp.
 func TestLaterCallWinsAgainstLaterTimestamp(t *testing.T) {
-	c := newCluster(t, 3, 1, nil)
-	c.advance(3 * time.Second)
-	c.nodes["n2"].skew = 200 * time.Millisecond
-	for n, node := range []string{"n2", "n3"} {
-		w := putOnStream(n + 1)
-		c.do(node, core.Request{Op: wire.OpChange, Value: wire.AppendWrite(nil, &w)})
+	record := func(n int, at hlc.Time) *store.Version {
+		call := inner.StreamCallOf(streamKey(n))
+		content := inner.NewStreamReceipt(call.Number, inner.Receipt{Clock: at, Effect: wire.Effect{Status: wire.StatusCreated}})
+		return &store.Version{Key: call.RecordKey(7), Value: content.Encode(), TTL: 300, Context: causal.Pack(causal.Context{Clock: at})}
 	}
-	c.advance(time.Second)
-	retry := putOnStream(2)
-	retry.Alone = false
-	c.wantReplayed(retry, true)
-	c.wantWriteStatus("n3", putOnStream(1), wire.StatusReused)
-}
-
-// The record of a plain write replaces an earlier command's record, so it must last as long.
-func TestPlainCallKeepsStreamForWholeWindow(t *testing.T) {
-	c := newCluster(t, 3, 1, nil)
-	c.advance(3 * time.Second)
-	c.wantReplayed(addOnStream(1, []string{"k"}), false)
-	c.wantReplayed(putOnStream(2), false)
-	for _, n := range c.nodes {
-		n.skew += 2 * time.Minute
+	first := record(1, hlc.At(epochMillis+200))
+	second := record(2, hlc.At(epochMillis))
+	if store.MergeVersions(first, second) != second || store.MergeVersions(second, first) != second {
+		t.Error("the record of the first call wins")
 	}
-	c.advance(3 * time.Second)
-	c.wantWriteStatus("n1", addOnStream(1, []string{"k"}), wire.StatusReused)
 }
 
 // Release 0.5.0 recorded a call on a stream like any other write, and a retry must still find that record.
