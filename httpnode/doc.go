@@ -13,6 +13,7 @@
 //	config.go             Config, its defaults and validation
 //	address.go            address syntax and the default listen address
 //	node.go, errors.go    New, Run and its errors, and the heap ballast
+//	replace_after.go      refusing --replace-after without a replica count
 //	http_server.go        timeouts, HTTP/2, draining, and the fast path (package httpnode/internal/fastpath)
 //	shutdown.go           graceful shutdown (--stop-after, --stop-within)
 //	health.go             /healthz, /readyz and /startupz

@@ -48,8 +48,8 @@ func TestStrongScenario(t *testing.T) {
 
 func TestClientsLeaveAnIsolatedNode(t *testing.T) {
 	r := replay(t, "at 2s for 18s isolate n1 from n2,n3", `
-		at 10s A-0 n1 write n0 put 10000000000000 within 4s id=auto quorum
-		at 11s B-0 n1 read n0 within 4s quorum
+		at 10s A-0 n1 write n0 put 10000000000000 within 3s id=auto quorum
+		at 14s B-0 n1 read n0 within 3s quorum
 		at 11s C-0 n1 read n0 within 1s
 		at 11s D-0 n1 read n0 within 1s quorum once`)
 	wantTrace(t, &r, map[string]string{"A-0": "ok, committed", "B-0": "-> ok, n0 = 1", "C-0": "ok, no quorum, n0 is absent", "D-0": "rejected"})

@@ -85,7 +85,7 @@ func TestLostWriteExemption(t *testing.T) {
 		at 2s   A-0 n3 write n0 put 10000000000000 within 1s
 		at 2.9s A-1 n3 write n1 put 10000000000000 within 1s w=majority
 		at 3.5s B-0 n1 write n2 put 10000000000000 within 1s
-		at 3.5s C-0 n3 write s0 insert "only-here" within 1s`)
+		at 3.5s C-0 n3 write s0 insert "only-here" within 1s w=1`)
 	if r.Verdict != lab.Holds || shell.StatsOf(&r).Lost != 1 || !strings.Contains(r.Excused[len(r.Excused)-1], "C-0") {
 		t.Errorf("got %v %q with the exemptions %q, want a pass with one for C-0", r.Verdict, r.Failure.Rule(), r.Excused)
 	}
@@ -123,14 +123,14 @@ at 5s A-3 n5 watch within 1s`)
 	}
 }
 
-// TestSnapshotAndLocalWrite checks that a snapshot is stale only without a quorum, and that a PUT with w=local and a
-// generated idempotency key is plain.
+// TestSnapshotAndLocalWrite checks that a snapshot is stale only without a quorum, and that a PUT with w=local is
+// plain.
 func TestSnapshotAndLocalWrite(t *testing.T) {
 	r := replay(t, "at 2s for 10s crash n3\nat 6s for 6s crash n2", `
-		at 4s A-0 n1 write n0 put 10000000000000 within 1s w=local id=auto
+		at 4s A-0 n1 write n0 put 10000000000000 within 1s w=local
 		at 5s B-0 n2 snapshot within 1s
 		at 8s B-1 n1 snapshot within 4s`)
-	for _, want := range []string{"A-0, w=local, no token -> ok, n0 was absent", "snapshot, no token -> ok, n0 = 1", "snapshot, no token -> ok, stale, n0 = 1"} {
+	for _, want := range []string{"w=local, no token -> ok, n0 was absent", "snapshot, no token -> ok, n0 = 1", "snapshot, no token -> ok, stale, n0 = 1"} {
 		if r.Verdict != lab.Holds || !slices.ContainsFunc(r.Story, func(e lab.TraceEntry) bool { return strings.Contains(e.Text, want) }) {
 			t.Errorf("got %v, want a pass with %q in the trace %+v", r.Verdict, want, r.Story)
 		}

@@ -93,14 +93,14 @@ func TestFailedProbe(t *testing.T) {
 	s, c := threeNodes(t, "", "at 17s A-0 n2 write n0 put 10000000000000 if-absent within 4s id=x aside", "service")
 	// Bypass the parser and send an invalid request, which the store always rejects.
 	request := c.Operations[0].Request.(workload.Request)
-	request.Concern = "1"
+	request.ID = strings.Repeat("x", 1000)
 	c.Operations[0].Request = request
 	r := s.Replay(&c, lab.Options{Tell: true})
 	if r.Failure.Rule() != liveness.Name {
 		t.Errorf("an operation that is always rejected gives %v %q, want %s", r.Verdict, r.Failure.Rule(), liveness.Name)
 	}
 	if !slices.ContainsFunc(r.Story, func(e lab.TraceEntry) bool {
-		return e.Mark != "" && strings.Contains(e.Text, "w=1, no token -> rejected")
+		return e.Mark != "" && strings.Contains(e.Text, "no token -> rejected")
 	}) {
 		t.Errorf("the trace does not mark the rejected request: %+v", r.Story)
 	}

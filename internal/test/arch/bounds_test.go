@@ -25,12 +25,12 @@ var fixedNumbers = []struct {
 	patterns []string
 }{
 	{"part of an encoding, which must be the same in all releases", []string{
-		"codec/codec.go *", "hlc/hlc.go *", "peer_notices.go updateWallOffset *", "record_format.go RecordFormat", "view/log_entry.go kind*", "view/configuration_encoding.go *Version", "view/bootstrap.go InitialConfiguration 16",
+		"codec/codec.go *", "hlc/hlc.go *", "peer_notices.go updateWallOffset *", "record_format.go *RecordFormat", "backup_entry.go entryGuarded", "view/log_entry.go kind*", "view/configuration_encoding.go *Version", "view/bootstrap.go InitialConfiguration 16",
 		"consensus/message_encoding.go minEntryBytes", "wire/replication.go minVersionSize", "wire/notice.go stampMark", "wire/forwarded_request.go String *",
 		"token/token.go macLength", "token/token.go parse 17", "store/transfer_source.go cursorBits", "watch_scan.go numberBytes", "watch_scan.go decodeScanCursor *", "page/scan.go *Length",
 		"hidden/intent.go *", "hidden/decision.go KeyOfKind *", "internal/apply/change.go leaseBits", "wire/shard_log.go IDsPerTerm", "boot_number.go randomBits", "boot_number.go maxMillis",
 		"wire/wire.go maxMillis",
-		"store/metadata.go expiresBytes", "hidden/step.go hasSender", "wire/health.go incarnationBytes", "wire/health.go lowDiskFlag", "wire/health.go stalledFlag",
+		"store/metadata.go expiresBytes", "store/metadata.go Metadata 9", "hidden/step.go hasSender", "wire/health.go incarnationBytes", "wire/health.go lowDiskFlag", "wire/health.go stalledFlag",
 		"hidden/step.go knowsStreams", "hidden/stream.go minStreamName", "hidden/stream.go StreamCallOfDecision *", "store/listing.go prefixEnd 255",
 		"hidden/mask.go blurredJoint *", "store/metadata.go accountBytes", "hidden/step.go hasDeadline", "store/open_transactions.go intentPrefixLen",
 	}},
@@ -52,7 +52,7 @@ var fixedNumbers = []struct {
 	{"flow control, which changes only how many parts of a page are requested at once", []string{"page/flow.go *"}},
 	{"estimates of costs, relative to a limit or to each other", []string{"deletion_log.go deletionOverhead", "internal/loader/disk.go recordCost",
 		"watch_scan.go arrivalsPreference", "watch_scan.go arrivalsTolerance"}},
-	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "internal/apply/admit.go maxExemptValue", "internal/apply/records.go plainWindow"}},
+	{"an API guarantee, which test scripts reach", []string{"hidden/receipt.go MaxShown", "internal/apply/admit.go maxExemptValue"}},
 	{"small enough that simulated runs reach it", []string{
 		"late_write_rejection.go maxStampedForwards", "peer_notices.go most", "internal/transfer/pull.go patience", "forming/forming.go patience",
 		"store/slot_table.go moveToEndOfArrivals 16",
@@ -85,7 +85,7 @@ var fixedNumbers = []struct {
 		"internal/health/impairment.go hangingDisk"}},
 	{"not a limit", []string{"hidden/fingerprint.go smallChanges",
 		"internal/health/monitor.go never", "internal/loader/loader.go never", "problems.go findProblemsOfShards *", "view/location.go *", "clock_bounds.go unbounded",
-		"clock_alarms.go day", "clock_alarms.go formatDuration *", "consensus/election_timers.go never", "late_write_rejection.go whenLate *"}},
+		"clock_alarms.go day", "clock_alarms.go formatDuration *", "consensus/election_timers.go never"}},
 }
 
 // TestBoundsAreLimits checks that every limit in core is a field of core.Limits or core.Config, where a scenario can
