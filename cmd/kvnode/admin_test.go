@@ -379,7 +379,7 @@ func TestNoMajority(t *testing.T) {
 		}
 	}
 	c.want(t, 0, "PUT", viewPath, `{"socket-address":"x"}`, 400, api.ErrorBody("*", "PUT"))
-	c.want(t, 0, "PUT", keysPath+"x", `{"value":1}`, 201, api.AddedBody) // keys need no majority
+	c.want(t, 0, "PUT", keysPath+"x", `{"value":1}`, 201, api.UnconfirmedAddedBody) // keys need no majority
 	for _, i := range frozen {
 		sendSignal(t, c.Nodes[i], syscall.SIGCONT)
 	}

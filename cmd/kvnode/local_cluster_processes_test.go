@@ -57,7 +57,7 @@ func TestLocalProcesses(t *testing.T) {
 	store := local()
 	signal(0, syscall.SIGKILL)
 	signal(1, syscall.SIGSTOP)
-	c.want(t, 2, "PUT", keysPath+"x", `{"value":1}`, 201, api.AddedBody)
+	c.want(t, 2, "PUT", keysPath+"x", `{"value":1}`, 201, api.UnconfirmedAddedBody)
 	again := startBy(t, func(command *exec.Cmd) error {
 		after(addresses[0] + " exited")
 		command.Path, command.Args = "/bin/sh", []string{"sh", "-c", "exec " + after("  ")}

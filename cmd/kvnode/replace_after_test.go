@@ -57,7 +57,7 @@ func TestBlockedTombstonesFailStatus(t *testing.T) {
 	c := newClusterIn(t, t.TempDir(), 3, "MAX_MEMORY=96MiB")
 	c.Nodes[2].Kill()
 	for i := range 5000 { // about an eighth of the threshold
-		c.write(t, 0, http.MethodPut, fmt.Sprint(keysPath, strings.Repeat("k", 1000), i), `{"value":1,"ttl":1}`)
+		c.write(t, 0, http.MethodPut, fmt.Sprint(keysPath, strings.Repeat("k", 1000), i, "?w=1"), `{"value":1,"ttl":1}`)
 	}
 	wantStatus(t, c.Addresses[0], exitFailed, "problem (tombstones-blocked): while "+c.Addresses[2]+" is down")
 	if got := c.metrics(t, 0); got[`sequitur_problems{kind="tombstones-blocked"}`] != 1 {

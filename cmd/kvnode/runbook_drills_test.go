@@ -43,7 +43,7 @@ func drillNodeDown(t *testing.T, d *drill) {
 	d.begin(t, 3, "MAX_MEMORY=96MiB")
 	d.stop(2)
 	for i := range 5000 {
-		d.write(t, 0, "PUT", fmt.Sprint(keysPath, strings.Repeat("k", 1000), i), `{"value":1,"ttl":1}`)
+		d.write(t, 0, "PUT", fmt.Sprint(keysPath, strings.Repeat("k", 1000), i, "?w=1"), `{"value":1,"ttl":1}`)
 	}
 	d.wantNoticed(t, "problem (tombstones-blocked)", "SequiturNodeDown", "SequiturMemberDown", "SequiturTombstonesBlocked")
 	d.run(t, exitFailed, "down ")

@@ -15,6 +15,9 @@ const (
 // AddedBody is the expected body for a PUT of a new key, in any shard.
 const AddedBody = `{"message":"Added successfully","causal-metadata":"*","shard-id":"*","replaced":false}`
 
+// UnconfirmedAddedBody is like AddedBody, for a PUT without options that has reached no majority.
+const UnconfirmedAddedBody = `{"message":"Added successfully","causal-metadata":"*","shard-id":"*","replaced":false,"confirmed":false}`
+
 const tooFewNodesBody = `{"message":"Not enough nodes to provide fault-tolerance with the given shard count!"}`
 
 const healthyBody = `{"message":"OK"}`
