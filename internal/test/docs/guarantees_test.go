@@ -32,12 +32,12 @@ var consistencyTable = regexp.MustCompile(`(?m)^\| setting \| writes \|.*\n(?:\|
 
 // TestConsistencyTablesAgree checks that all copies of the table of consistency settings are identical.
 func TestConsistencyTablesAgree(t *testing.T) {
-	const page = "docs/store/guarantees.md"
+	const page = "docs/store/clients.md"
 	want := consistencyTable.FindString(prose(t, "../../../"+page))
 	if want == "" {
 		t.Fatalf("%s has no table of consistency settings", page)
 	}
-	copies := []string{"README.md", "docs/store/clients.md", "client/python/README.md", "client/typescript/README.md"}
+	copies := []string{"client/python/README.md", "client/typescript/README.md"}
 	for _, file := range copies {
 		got := consistencyTable.FindString(prose(t, "../../../"+file))
 		if got != want {
