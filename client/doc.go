@@ -48,7 +48,7 @@
 // expires first, or if there has been no quorum for 10 s. After Unknown, read the key and decide whether to write
 // again. The read may miss a causal write for as long as the node that accepted it is down.
 //
-// [Repeatable] marks a write that is safe to apply twice. [IdempotencyKey] sets your own idempotency key, so that
+// [Repeatable] marks a command that is safe to apply twice. [IdempotencyKey] sets your own idempotency key, so that
 // another process can retry the write.
 //
 // # Transactions, counters, sets and leases

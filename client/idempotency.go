@@ -65,7 +65,7 @@ func (c *writeCall) recordUnknownOutcome(ctx context.Context, o *attemptOutcome)
 		c.retryDeadline = time.Time{}
 		c.waitForEarlierAttempts(ctx)
 	}
-	return o.id != "" || c.request.repeatable
+	return o.id != "" || c.request.repeatable && c.isCommand()
 }
 
 // waitForEarlierAttempts waits until every earlier attempt of this write has either been applied or expired, so that a

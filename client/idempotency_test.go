@@ -159,7 +159,7 @@ func TestWriteRetries(t *testing.T) {
 		{"but not after a lost response", causal(put()), nil, []string{"broken", done}, "w=1 causal 0s", client.Unknown, 3 * time.Second},
 		{"nor after an unknown outcome", causal(add()), nil, []string{outcomeUnknown, done}, "w=1 causal 0s", client.Unknown, time.Second},
 		{"a node may forward it just before it dies", causal(put()), nil, []string{"broken after 5s"}, "w=1 causal 0s", client.Unknown, 6 * time.Second},
-		{"a repeatable one waits for until", causal(put(repeatable)), nil, []string{"broken", done}, "w=1 causal 0s, w=1 causal 3s", nil, 3 * time.Second},
+		{"nor is a repeatable one sent again", causal(put(repeatable)), nil, []string{"broken", done}, "w=1 causal 0s", client.Unknown, 3 * time.Second},
 		{"values are causal", causal(values), nil, []string{written}, "w=1 causal 0s", nil, 0},
 		{"so is a wait for replicas", causal(add(client.WaitForMajority())), nil, []string{done}, "w=majority causal quorum=false 0s", nil, 0},
 		{"a counter beside values is not", causal(write(client.Put("a", 1), client.Add("b", 1))), nil, []string{written}, "id1 0s", nil, 0},

@@ -9,7 +9,7 @@ import (
 )
 
 // writeCall is a write in progress. It is in flight at only one node at a time, and moves to another node only if it
-// was not applied, has an idempotency key, or is repeatable.
+// was not applied, has an idempotency key, or is a repeatable command.
 type writeCall struct {
 	*callState
 	retryState

@@ -109,8 +109,8 @@ func Committed(result *bool) Option {
 }
 
 // Repeatable declares that it is safe to apply the write twice, even some time apart, for example because the key has
-// a single writer or all writers write the same value. If the outcome of an attempt is unknown, the client then
-// retries at another node even without an idempotency key.
+// a single writer or all writers write the same value. If the outcome of a command is unknown, the client then
+// retries at another node even without an idempotency key. A causal write is never repeated.
 func Repeatable() Option { return Option{applyWrite: func(w *writeBuilder) { w.repeatable = true }} }
 
 // IdempotencyKey sets the idempotency key of a write, in place of a random one. It must have 1 to 255 printable ASCII

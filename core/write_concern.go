@@ -138,7 +138,8 @@ func (cf *writeConcernTracker) countReplicas(c *call, r *callResult) replicaCoun
 	owners := cf.configuration.Shard(cf.configuration.Layout.Owner(c.slot)).Serving
 	var have, ownersHave, expected int
 	for _, i := range replicas {
-		if everywhere || writer != nil && (cf.incarnationOf(i) == writer.Life || cf.isWriteDurableAt(i, c, r.dot)) {
+		isWriter := writer != nil && cf.incarnationOf(i) == writer.Life && !cf.isInLaterEpoch(i)
+		if everywhere || isWriter || writer != nil && cf.isWriteDurableAt(i, c, r.dot) {
 			have++
 			if slices.Contains(owners, i) {
 				ownersHave++
@@ -166,8 +167,13 @@ func (cf *writeConcernTracker) isWriteDurableAt(member int, c *call, dot causal.
 	}
 	p := &cf.peers[member]
 	isReported := p.report != nil && cf.coversWrite(p.report.Have, c, dot)
-	// In a later epoch, it may have received the write after the owners changed, and the log was sealed.
-	return isReported || p.epoch <= cf.configuration.Epoch && cf.coversWrite(p.have, c, dot)
+	return isReported || !cf.isInLaterEpoch(member) && cf.coversWrite(p.have, c, dot)
+}
+
+// isInLaterEpoch reports whether a member has a newer configuration than this node. It may then have got a write after
+// the owners changed and the log was sealed, so its copy does not count toward the owners that this node knows.
+func (cf *writeConcernTracker) isInLaterEpoch(member int) bool {
+	return member != cf.self && cf.peers[member].epoch > cf.configuration.Epoch
 }
 
 // coversWrite reports whether have includes all of the write of c. A step of a transaction can write to several slots,

@@ -116,12 +116,14 @@ func (c *clusterChange) removeInTurn(ctx context.Context, change planapi.Change)
 	}
 }
 
-// removeOne starts the removal of a member from a cluster without a replica count. The view route cannot force it.
+// removeOne starts the removal of a member from a cluster without a replica count. It forces only a removal that the
+// view route refuses.
 func (c *clusterChange) removeOne(ctx context.Context, address string, force bool) error {
-	if force {
+	err := c.send(ctx, http.MethodDelete, viewPath, addressBody(address))
+	if force && hasErrorCode(err, "conflict") {
 		return c.start(ctx, planapi.Change{Action: planapi.RemoveMembers, Addresses: []string{address}, Force: true})
 	}
-	return c.send(ctx, http.MethodDelete, viewPath, addressBody(address))
+	return err
 }
 
 // awaitRemoval waits until the addresses are no longer members, and their replicas have been replaced.

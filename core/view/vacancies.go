@@ -84,7 +84,7 @@ func (c *Configuration) hasSubstitute(m *Member) bool {
 
 // planSubstitute returns the entry that fills a vacancy with the best spare that is not in down, or nil if none suits
 // it. A spare must leave the shard as well spread over zones and regions as it was, and must not extend it to a second
-// region, which would change the consistency of its clients' writes. One in the vacancy's region is preferred.
+// region, which its writes would then wait for. One in the vacancy's region is preferred.
 func (c *Configuration) planSubstitute(place Vacancy, down []IncarnationID) Entry {
 	others := c.membersWhere(c.Shard(place.Shard).Members, func(m *Member) bool { return m.Life != place.Life })
 	sharing := func(l Location) (sum int) {

@@ -93,7 +93,7 @@ func TestFailedProbe(t *testing.T) {
 	s, c := threeNodes(t, "", "at 17s A-0 n2 write n0 put 10000000000000 if-absent within 4s id=x aside", "service")
 	// Bypass the parser and send an invalid request, which the store always rejects.
 	request := c.Operations[0].Request.(workload.Request)
-	request.Changes = slices.Repeat(request.Changes, 2)
+	request.Changes = append(request.Changes, oracle.Change{Key: "n0", Action: oracle.Delete})
 	c.Operations[0].Request = request
 	r := s.Replay(&c, lab.Options{Tell: true})
 	if r.Failure.Rule() != liveness.Name {

@@ -51,7 +51,10 @@ func (c *Change) readsKey() bool { return c.isConditional() || c.reportsExpiry()
 // MayBeGuarded reports whether a call that was sent before a time may have guarded a key, or locked it.
 func (h *History) MayBeGuarded(key string, before Time) bool {
 	return slices.ContainsFunc(h.Calls, func(c Call) bool {
-		guards := func(change Change) bool { return change.Key == key && (change.readsKey() || len(c.Changes) > 1) }
+		mayCommit := c.IsCommand() && c.Status != Rejected
+		guards := func(change Change) bool {
+			return change.Key == key && (mayCommit && change.readsKey() || len(c.Changes) > 1)
+		}
 		return c.Invoked < before && slices.ContainsFunc(c.Changes, guards)
 	})
 }
