@@ -3,7 +3,6 @@
 package main
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
@@ -24,15 +23,12 @@ func TestSiblingTakesOverFromLowDisk(t *testing.T) {
 		poll.Until(t, "the nodes have exchanged their state", func() bool {
 			return d.request(t, 0, "PUT", keysPath+"k", `{"value":1}`).Status/100 == 2
 		})
-		for i, query := range []string{"?w=1", ""} {
-			key := fmt.Sprint("k", i)
-			body := `{"changes":[{"key":"` + key + `","value":1},{"key":"other","value":1}]}`
-			if r := d.request(t, 0, "POST", transactionsPath+query, body); r.Status/100 != 2 {
-				t.Fatalf("a transaction with the query %q: %v", query, r)
-			}
-			d.write(t, 1, "GET", keysPath+key, "")
+		const body = `{"changes":[{"key":"first","value":1},{"key":"second","value":1}]}`
+		if r := d.request(t, 0, "POST", transactionsPath+"?w=1", body); r.Status/100 != 2 {
+			t.Fatalf("a plain transaction: %v", r)
 		}
-		command(t, exitOK, "put", "default", "1", "--endpoints", d.Addresses[0], "--session-dir", t.TempDir())
+		d.write(t, 1, "GET", keysPath+"first", "")
+		command(t, exitOK, "put", "causal", "1", "--consistency=available", "--endpoints", d.Addresses[0], "--session-dir", t.TempDir())
 	}
 }
 

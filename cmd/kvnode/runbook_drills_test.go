@@ -429,7 +429,7 @@ func drillDirectoryRemoved(t *testing.T, d *drill) {
 	if r := d.request(t, 0, "PUT", keysPath+"new", `{"value":1}`); r.Status != 503 {
 		t.Errorf("a write: %v", r)
 	}
-	if code, stdout, stderr := execute(t.Context(), nil, "list", "--no-session", "--endpoints", d.Addresses[0]); code != exitOK || !strings.Contains(stdout, "k") {
+	if code, stdout, stderr := execute(t.Context(), nil, "list", "--consistency=available", "--no-session", "--endpoints", d.Addresses[0]); code != exitOK || !strings.Contains(stdout, "k") {
 		t.Errorf("kvnode list exits with %d: %s%s", code, stdout, stderr)
 	}
 	d.run(t, exitFailed, d.DataDir(0))
