@@ -23,9 +23,9 @@ func TestSiblingTakesOverFromLowDisk(t *testing.T) {
 		poll.Until(t, "the nodes have exchanged their state", func() bool {
 			return d.request(t, 0, "PUT", keysPath+"k", `{"value":1}`).Status/100 == 2
 		})
-		const body = `{"changes":[{"key":"first","value":1},{"key":"second","value":1}]}`
+		const body = `{"changes":[{"key":"first","value":1},{"key":"other","value":1}]}`
 		if r := d.request(t, 0, "POST", transactionsPath+"?w=1", body); r.Status/100 != 2 {
-			t.Fatalf("a plain transaction: %v", r)
+			t.Fatalf("a transaction: %v", r)
 		}
 		d.write(t, 1, "GET", keysPath+"first", "")
 		command(t, exitOK, "put", "causal", "1", "--consistency=available", "--endpoints", d.Addresses[0], "--session-dir", t.TempDir())
