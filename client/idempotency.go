@@ -90,7 +90,7 @@ func (c *writeCall) leaveSharedStream(o *attemptOutcome) bool {
 	return true
 }
 
-// recordMissingQuorum starts the time for quorumLossTimeout if the retry o was rejected for lack of a quorum.
+// recordMissingQuorum starts the time for quorumLossTimeout if the retry o was rejected because there is no quorum.
 func (c *writeCall) recordMissingQuorum(o *attemptOutcome) {
 	if !c.maybeApplied || o.id == "" || o.needs() != needsQuorum {
 		return

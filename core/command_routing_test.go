@@ -25,7 +25,7 @@ func newClusterWithTwoHops(t *testing.T, adapt func(*core.Config)) (c *cluster, 
 	c.advance(time.Second)
 	c.restart("n1")
 	c.advance(5 * time.Second)
-	c.do("n2", put) // tells n1 who leads
+	c.do("n2", put) // informs n1 of the leader
 	c.advance(time.Second)
 	return c, key
 }

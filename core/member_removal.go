@@ -50,7 +50,7 @@ func (ad *adminHandler) refusalOfRemoval(req *adminRequest) string {
 	return req.operation.(view.Remove).Refusal(ad.configuration, ad.incarnationsWhere(isMissing))
 }
 
-// isNeededByShardLog reports whether the other members that are up may lack a committed write of a member.
+// isNeededByShardLog reports whether the other members that are up may not have a committed write of a member.
 func (ad *adminHandler) isNeededByShardLog(life view.IncarnationID) bool {
 	isUp := func(id view.IncarnationID) bool { return ad.detector.Up(ad.configuration.MemberOf(id)) }
 	return ad.configuration.LogAtRiskWithout(life, isUp) != nil

@@ -88,7 +88,7 @@ func (l *configLog) resolveProxy() {
 }
 
 // receiveProxyRequest proposes to admit joiner as a proxy. Unlike a replaced voter, its member does not count as
-// dead: two halves of the voters could then decide in turns.
+// dead: two halves of the voters could then decide alternately.
 func (l *configLog) receiveProxyRequest(joiner view.IncarnationID, request *wire.Proxy) {
 	c := l.configuration
 	if c.MemberOf(joiner) >= 0 || c.HasEnded(joiner) || request.After == 0 || request.After != c.LatestAt(request.Address) {

@@ -86,7 +86,7 @@ type script struct {
 	ids            map[string]core.RequestID // by label
 	labels         map[core.RequestID]string
 	writes         map[core.RequestID]bool       // requests whose responses hold a wire.Outcome
-	commands       map[core.RequestID]bool       // writes whose clients have asked for a command
+	commands       map[core.RequestID]bool       // writes whose clients have requested a command
 	tokenOverrides map[string]string             // corrupted tokens and page tokens, by label
 	saved          map[string][]core.BackupEntry // backups, by label
 	ejected        map[string]*node              // stopped nodes, by the label of their disk

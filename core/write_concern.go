@@ -12,7 +12,7 @@ import (
 )
 
 // A plain write is made at one owner. The node that the client contacted then holds the response until enough replicas
-// report the write for its write concern. If too few do, the response says so (§7).
+// report the write for its write concern. If too few do, the response reports that (§7).
 
 // WriteConcern is a write concern: the number of replicas at which a write must be durable before it is acknowledged.
 type WriteConcern uint8

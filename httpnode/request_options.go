@@ -232,7 +232,7 @@ func (opts *requestOptions) isUnconditionalPutOrDelete() bool {
 	return (opts.op == wire.OpPut || opts.op == wire.OpDelete) && !opts.cond.Asked && !opts.readsKey()
 }
 
-// hasIgnoredKey reports whether the request has a generated idempotency key, and asks for a plain write with w=1 or
+// hasIgnoredKey reports whether the request has a generated idempotency key, and requests a plain write with w=1 or
 // w=local. The clients of release 0.7.0 send such requests, and the key would turn them into commands.
 func (opts *requestOptions) hasIgnoredKey() bool {
 	staysNearby := opts.hasCopies && (opts.copies == core.CopiesOne || opts.copies == core.CopiesLocal)
@@ -260,7 +260,7 @@ func (opts *requestOptions) readsKey() bool {
 	return opts.keepTTL || opts.revision != 0 || opts.previous
 }
 
-// applyToWrite copies the options to write, which is a command unless it needs no quorum and its client has asked for a
+// applyToWrite copies the options to write, which is a command unless it needs no quorum and its client has requested a
 // plain write: with w=1, or with another write concern and quorum=false.
 func (opts *requestOptions) applyToWrite(write *wire.Write) {
 	write.ID = opts.id

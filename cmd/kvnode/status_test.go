@@ -97,7 +97,7 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestStatusNamesOutdatedNodes asks a node of release 0.7.0 first, which knows nothing of the upgrade.
+// TestStatusNamesOutdatedNodes queries a node of release 0.7.0 first, which knows nothing of the upgrade.
 func TestStatusNamesOutdatedNodes(t *testing.T) {
 	const rejects = "the cluster rejects old:1, whose release is too old; upgrade it to 0.8.0 or later"
 	for _, test := range []struct {

@@ -31,7 +31,7 @@ type usageReport struct {
 	Largest  []keyUsage    `json:"largest-keys"`
 
 	LimitedTo []keylist.Key `json:"limited-to,omitempty"` // the readable prefixes, unless the client may read all keys
-	Partial   bool          `json:"partial"`              // a page was torn, or its replicas may lack writes
+	Partial   bool          `json:"partial"`              // a page was torn, or its replicas may not have writes
 }
 
 type prefixUsage struct {

@@ -15,14 +15,14 @@ const (
 
 	Hosts         = Feature(V070) // members have a physical host
 	ReplicaCounts = Feature(V070) // the cluster has a replica count, and plans its changes
-	Proxies       = Feature(V070) // a node without its volume joins beside the member at its address
+	Proxies       = Feature(V070) // a node without its volume joins in addition to the member at its address
 	LossHistory   = Feature(V070) // the configuration records which slots and writes may have been lost
 	BackupTimes   = Feature(V070) // the configuration records the time of the last backup
 
 	AllEntries = Feature(V070) // the log applies every entry that a node may propose
 )
 
-// The features that a cluster lacks until all members have left OldestPeer.
+// The features that stay disabled until all members have left OldestPeer.
 const (
 	Guards = Feature(V080) // a command marks a key that it changes based on its state, so that only commands write it
 

@@ -45,7 +45,7 @@ func (c *Configuration) LogAtRiskWithout(voter IncarnationID, hasData func(Incar
 	return c.logAtRisk(voter, func(id IncarnationID) bool { return id != voter && hasData(id) })
 }
 
-// logAtRisk returns a shard log of voter whose committed entries the members that have their data may lack, or nil.
+// logAtRisk returns a shard log of voter whose committed entries the members that have their data may not have, or nil.
 func (c *Configuration) logAtRisk(voter IncarnationID, hasData func(IncarnationID) bool) *ShardLog {
 	survives := func(id IncarnationID) bool { return !c.HasEnded(id) && hasData(id) }
 	for i := range c.Logs {

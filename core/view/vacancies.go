@@ -46,7 +46,7 @@ func (p *planner) offerSubstitute(entry Entry, id shard.ID) {
 	p.offer(Step{Kind: StepCopy, Member: spare.Address, Shard: id}, entry)
 }
 
-// substituteBeforeEviction returns the entry that gives s the owner which it lacks for the eviction of a member, or nil.
+// substituteBeforeEviction returns the entry that gives s the owner that it needs for the eviction of a member, or nil.
 func (c *Configuration) substituteBeforeEviction(incarnation IncarnationID, s *Shard, down []IncarnationID) Entry {
 	isCopying := func(member int) bool {
 		life := c.Members[member].Life

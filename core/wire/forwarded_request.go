@@ -232,7 +232,7 @@ func (b *Reply) MarkUnreadable() { b.Count = 1 }
 // IsUnreadable reports whether the request has failed because a cold value is unreadable.
 func (b *Reply) IsUnreadable() bool { return b.Status == StatusForming && b.Count == 1 }
 
-// MarkCommitted marks the result of a write as that of a command. Its sender may have asked for a plain write.
+// MarkCommitted marks the result of a write as that of a command. Its sender may have requested a plain write.
 func (b *Reply) MarkCommitted() { b.Count = 1 }
 
 // IsCommitted reports whether the reply, which must be to a write, has that mark.

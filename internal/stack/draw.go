@@ -117,7 +117,7 @@ func (s Scenario) drawLeaderChanges(seed netsim.Seed, cluster faults.Shape) (sch
 	return schedule
 }
 
-// drawExtraFaults returns faults that the mixed scenarios lack: delayed goroutines, a loss of all quorums for some
+// drawExtraFaults returns faults that the mixed scenarios do not have: delayed goroutines, a loss of all quorums for some
 // seconds, and bad links between the application and a server. Those begin in a burst of operations, so that responses
 // are lost.
 func (s Scenario) drawExtraFaults(seed netsim.Seed, draw *netsim.Stream, end netsim.Time) (schedule netsim.Schedule) {

@@ -137,7 +137,7 @@ func (a *historyChecker) initEvent(e *event) {
 	e.lostAt = a.earliestLoss(e, c)
 	e.prior = newBitset(len(a.events))
 	e.past = newBitset(len(a.events))
-	if c.Changes != nil && c.Commit == Committed { // even if it asked to be plain, since a key may be guarded or expire
+	if c.Changes != nil && c.Commit == Committed { // even if it was sent as plain, since a key may be guarded or expire
 		e.command = true
 	}
 	e.setTimesFromResponse(c)

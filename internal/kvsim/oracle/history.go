@@ -38,7 +38,7 @@ type Call struct {
 	ID       string   // the idempotency key, or ""
 	Stream   string   // the stream of the idempotency key, or ""; a call with a higher number releases the key
 	Majority bool     // w=majority or w=all, or a write without options that the response does not mark as unconfirmed
-	// RequireQuorum makes the write a command, regardless of its changes. Without it, the call asks for a plain write.
+	// RequireQuorum makes the write a command, regardless of its changes. Without it, the call requests a plain write.
 	RequireQuorum bool
 	// Strong makes a read of given keys strictly serializable with the commands and with the other such reads.
 	Strong bool

@@ -325,7 +325,7 @@ func (r *Request) validate() error {
 	return nil
 }
 
-// mayBePlain reports whether a write has nothing that makes it a command, whatever its client asks for.
+// mayBePlain reports whether a write has nothing that makes it a command, whatever its client requests.
 func (r *Request) mayBePlain() bool {
 	return r.Kind == Write && r.ID == "" && !r.Quorum && !oracle.NeedsQuorum(r.Changes)
 }

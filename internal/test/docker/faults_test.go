@@ -23,7 +23,7 @@ func testHealth(t *testing.T, c *cluster) {
 }
 
 // untilReplicated waits until every node has the writes to the keys that token covers. A write waits only for a majority,
-// so a fault could otherwise isolate a replica that lacks them.
+// so a fault could otherwise isolate a replica without them.
 func (c *cluster) untilReplicated(t *testing.T, token string, keys ...string) {
 	t.Helper()
 	for _, url := range c.urls {
