@@ -21,7 +21,7 @@ import (
 // The versions of the file format. Each file is written with the oldest one that can represent its contents, so that the
 // release to which a cluster may still be rolled back can read it.
 const (
-	nodeFormat    = 2 // adds expiring keys to format 1
+	Format        = 2 // for the backup of a node; adds expiring keys to format 1
 	clusterFormat = 3 // for ScopeCluster, which earlier releases would restore by timestamp
 	recordsFormat = 4 // for ScopeCluster with idempotency records
 	guardsFormat  = 5 // adds guarded keys to formats 2 and 4

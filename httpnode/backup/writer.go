@@ -23,7 +23,7 @@ type Writer struct {
 // NewWriter starts a backup and writes its header. Each block is written with one call to to.Write.
 func NewWriter(to io.Writer, header Header) (*Writer, error) {
 	w := &Writer{to: to, sum: xxhash.New(), guards: header.WithGuards}
-	format := nodeFormat
+	format := Format
 	switch {
 	case header.WithGuards:
 		format = guardsFormat

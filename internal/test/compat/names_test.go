@@ -33,6 +33,7 @@ var documented = []string{
 // changelog.
 var accepted = map[string]string{
 	"./netsim/lab/command.Program.TableAliases: removed": "it served only former names of tables",
+	"./httpnode/backup.Header.Expiring: removed":         "every backup can hold expiring keys",
 	"./client.Config.OnFallback: removed":                "a call no longer falls back",
 }
 
