@@ -72,6 +72,9 @@ func (k *keyHandler) parsePost(w http.ResponseWriter, r *http.Request, req *keyR
 		return false
 	}
 	opts.parseQueryAndHeaders(k.engine, r, &req.request, &req.session)
+	if opts.impliesPlainChange(r) {
+		opts.hasCopies, opts.hasQuorum = true, true
+	}
 	if d.Action == 0 && d.Bounds == nil {
 		opts.recordError("Action is missing: " + keyActionsHint)
 	}

@@ -108,6 +108,7 @@ type requestOptions struct {
 	previous  bool     // return the replaced value
 	id        string   // the idempotency key, or ""
 	deadline  int64    // see wire.Write
+	hasUntil  bool     // until was given
 	late      bool     // the deadline in the until option has passed
 	problem   string   // the first error, or ""
 }
@@ -239,6 +240,12 @@ func (opts *requestOptions) hasIgnoredKey() bool {
 	return staysNearby && !opts.quorum && opts.isUnconditionalPutOrDelete() && strings.HasPrefix(opts.id, wire.GeneratedIDPrefix)
 }
 
+// impliesPlainChange reports whether r, which changes a counter or set, is how the clients of release 0.7.0 request a
+// plain write: it has a deadline and names its cluster, but has neither an idempotency key nor quorum.
+func (opts *requestOptions) impliesPlainChange(r *http.Request) bool {
+	return opts.hasUntil && len(r.Header[clusterHeader]) > 0 && opts.id == "" && !opts.hasQuorum && !opts.quorum
+}
+
 // readTokens returns the tokens in the body, query, headers and cookies of r. It must be called after the body and the
 // query have been parsed.
 func (opts *requestOptions) readTokens(e *engine, r *http.Request, session *cookieSession) string {
@@ -367,6 +374,7 @@ func (opts *requestOptions) checkDeadline(text string) {
 	if err != nil {
 		opts.recordError("until is %.100q; a time such as 2026-01-31T12:00:00Z is expected", text)
 	}
+	opts.hasUntil = true
 	opts.late = opts.late || time.Now().After(until)
 }
 

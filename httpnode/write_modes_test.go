@@ -20,6 +20,8 @@ import (
 // and true. C is a command, p a plain write, d a plain write with core.CopiesDefault, and x a rejection.
 func TestWriteModes(t *testing.T) {
 	const command = "CCC CCx CCC CCC CCC"
+	const until = "?until=2999-01-01T00:00:00Z"
+	namesCluster := []string{clusterHeader, ""}
 	for _, test := range []struct {
 		requests           [][3]string // method, target and body
 		header             []string
@@ -34,10 +36,23 @@ func TestWriteModes(t *testing.T) {
 			requests: [][3]string{
 				{"POST", keyX, `{"add":1}`},
 				{"POST", keyX, `{"insert":[1]}`},
+				{"POST", keyX + until, `{"add":1}`},
 				{"POST", listingPath, list(`{"key":"a","value":1}`)},
 				{"POST", listingPath, list(`{"key":"a","value":1}`, `{"key":"b","delete":true}`)},
 			},
 			unkeyed:   "CCC ppx CpC CpC CpC",
+			generated: command,
+		},
+		{
+			requests:  [][3]string{{"POST", keyX, `{"add":1}`}, {"POST", listingPath + until, list(`{"key":"a","value":1}`)}},
+			header:    namesCluster,
+			unkeyed:   "CCC ppx CpC CpC CpC",
+			generated: command,
+		},
+		{
+			requests:  [][3]string{{"POST", keyX + until, `{"add":1}`}, {"POST", keyX + until, `{"insert":[1]}`}},
+			header:    namesCluster, // as the clients of 0.7.0 do
+			unkeyed:   "pCC ppx ppC ppC ppC",
 			generated: command,
 		},
 		{
