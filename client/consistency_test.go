@@ -97,7 +97,7 @@ func TestReadAtIsolatedNode(t *testing.T) {
 			})
 			store := open(t, client.Config{Nodes: []string{"a", "b", "c"}, Transport: nodes, Consistency: setting})
 			wantErr(t, with(client.Available, get)(t.Context(), store), nil)
-			time.Sleep(10 * time.Second) // until the discovery has measured the latencies
+			synctest.Sleep(10 * time.Second) // until the discovery has measured the latencies
 			reads.Store(0)
 			for range 3 {
 				var value string

@@ -155,7 +155,7 @@ func (s *Store) RangeEntries(ctx context.Context, r Range) iter.Seq2[Entry, erro
 type Page struct {
 	Entries []Entry
 
-	// Deprecated: Torn is always false, because the client requests a torn page again.
+	// Torn is always false, because the client requests a torn page again.
 	Torn bool
 }
 

@@ -72,9 +72,6 @@ func (k *keyHandler) parsePost(w http.ResponseWriter, r *http.Request, req *keyR
 		return false
 	}
 	opts.parseQueryAndHeaders(k.engine, r, &req.request, &req.session)
-	if opts.impliesPlainChange(r) {
-		opts.hasCopies, opts.hasQuorum = true, true
-	}
 	if d.Action == 0 && d.Bounds == nil {
 		opts.recordError("Action is missing: " + keyActionsHint)
 	}
@@ -130,6 +127,9 @@ func (k *keyHandler) validateAndCopyChanges(
 	for i := range drafts {
 		req.Changes[i] = drafts[i].Change
 		size += drafts[i].valueSize()
+	}
+	if len(drafts) == 1 && drafts[0].IsUpdate() && opts.impliesPlainChange(r) {
+		opts.hasCopies, opts.hasQuorum = true, true
 	}
 	opts.applyToWrite(&req.Write)
 	if !opts.validateOrSendError(w, r) {

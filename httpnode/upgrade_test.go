@@ -43,7 +43,7 @@ func TestFormatsFollowMinimumRelease(t *testing.T) {
 				limit = release.Formats
 			})
 			nodes[0].wantResponse(t, "PUT", keyPathPrefix+"swapped?previous=true&w=all", `{"value":1}`, http.StatusCreated)
-			time.Sleep(time.Minute)
+			synctest.Sleep(time.Minute)
 			want := map[string]bool{"command": false, "swapped": test.isGuarded}
 			for _, n := range nodes {
 				wantJSON(t, do(n.Handler(), "GET", readyPath, ""), http.StatusOK, `{"message":"OK"}`)

@@ -50,7 +50,7 @@ func TestWriteModes(t *testing.T) {
 			generated: command,
 		},
 		{
-			requests:  [][3]string{{"POST", keyX + until, `{"add":1}`}, {"POST", keyX + until, `{"insert":[1]}`}},
+			requests:  [][3]string{{"POST", keyX + until, `{"add":1}`}, {"POST", listingPath + until, list(`{"key":"a","insert":[1]}`)}},
 			header:    namesCluster, // as the clients of 0.7.0 do
 			unkeyed:   "pCC ppx ppC ppC ppC",
 			generated: command,

@@ -75,7 +75,7 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 	var r request
 	flags = slices.DeleteFunc(slices.Clone(flags), func(flag string) bool {
 		setting, found := strings.CutPrefix(flag, settingFlag)
-		if found {
+		if found && client.Consistency(setting) != client.Strong {
 			r.setting = client.Consistency(setting)
 		}
 		r.waits = r.waits || flag == waitsFlag
@@ -97,7 +97,7 @@ func (s Scenario) ParseRequest(o *lab.Operation, words, flags []string) (lab.Req
 	case o.Node >= s.nodes:
 		return nil, fmt.Errorf("an operation must name one of the first %d servers", s.nodes)
 	case r.setting != "" && r.setting != client.Available:
-		return nil, fmt.Errorf("the setting must be available, or absent for strong; got %q", r.setting)
+		return nil, fmt.Errorf("the setting must be strong or available; got %q", r.setting)
 	case r.isForOperator() != (o.Client == operatorClient):
 		return nil, fmt.Errorf("reshards and procedures belong to client %s, which sends nothing else", workload.ClientName(operatorClient))
 	case r.Kind == workload.Wait, r.Plain, r.Stream, r.Garbled,

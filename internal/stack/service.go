@@ -145,7 +145,7 @@ func (r *run) needsOneReplica(c *call) bool {
 	}
 	var h oracle.History
 	for _, other := range r.calls {
-		h.Calls = append(h.Calls, oracle.Call{Invoked: other.invoked.Duration(), Changes: other.Changes})
+		h.Calls = append(h.Calls, oracle.Call{Invoked: other.invoked.Duration(), Changes: other.Changes, RequireQuorum: other.isCommand()})
 	}
 	return len(c.Changes) == 1 && !c.isCommand() && c.Concern == "" && c.Store.Name == "" && !h.MayBeGuarded(c.Changes[0].Key, c.returned.Duration())
 }

@@ -14,7 +14,7 @@ export interface Entry<T = unknown> {
 /** A page of a listing. */
 export interface Page<T = unknown> {
   entries: Entry<T>[];
-  /** @deprecated Always false, because the client retries a torn page. */
+  /** Always false, because the client retries a torn page. */
   torn: boolean;
 }
 

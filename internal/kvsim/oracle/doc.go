@@ -2,7 +2,7 @@
 // see, and knows nothing about the protocol. Its only other inputs are facts about the injected faults: how wrong the
 // clocks were, whether a quorum was reachable, and which writes were on destroyed disks only.
 //
-// A command is a write that a quorum decides. A write is plain instead if its request requests that, its changes need no
+// A command is a write that a quorum decides. A write is plain instead if its client asks for that, its changes need no
 // quorum, and none of its keys is guarded. A reset is a PUT, a DELETE or the acquisition of a lease. An update is an
 // addition to a counter or an insertion into a set. The guarantees are:
 //
