@@ -11,7 +11,7 @@ import (
 func TestParseSetting(t *testing.T) {
 	s := Scenario{nodes: 3}
 	for flag, want := range map[string]string{"setting=strong": "", "setting=available": "setting=available"} {
-		r, err := s.ParseRequest(&lab.Operation{}, []string{"read", "k"}, []string{flag})
+		r, err := s.ParseRequest(&lab.Operation{}, []string{"read", "n0"}, []string{flag})
 		if err != nil {
 			t.Fatalf("%s: %v", flag, err)
 		}
@@ -19,7 +19,7 @@ func TestParseSetting(t *testing.T) {
 			t.Errorf("%s: got the flags %q, want %q", flag, got, want)
 		}
 	}
-	if _, err := s.ParseRequest(&lab.Operation{}, []string{"read", "k"}, []string{"setting=weak"}); err == nil {
+	if _, err := s.ParseRequest(&lab.Operation{}, []string{"read", "n0"}, []string{"setting=weak"}); err == nil {
 		t.Error("setting=weak was accepted")
 	}
 }
