@@ -5,25 +5,33 @@ import (
 	"encoding"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
+	"slices"
 	"unicode/utf8"
 )
 
 // Package json replaces each byte of a string that is not valid UTF-8 with U+FFFD. If a whole value is such a string,
 // the client instead writes those bytes as the lone surrogates U+DC80 to U+DCFF, as Python's error handler
-// surrogateescape does. Package json decodes them as U+FFFD.
+// surrogateescape does. Wherever else package json would replace something, the client returns an error.
 
 // escapes matches the escapes in a JSON string. Its group is the byte that a lone surrogate stands for.
 var escapes = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\udc([89a-f].)|\\.`)
 
-// marshalLossless is like json.Marshal, but preserves a string that is not valid UTF-8.
+// loneSurrogates is like escapes, but its group is any lone surrogate.
+var loneSurrogates = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\.`)
+
+var errLoneSurrogate = errors.New("a string has a lone surrogate, which would become U+FFFD; decode it into a json.RawMessage")
+
+// marshalLossless is like json.Marshal, but preserves a value that is a string of invalid UTF-8, and rejects one that
+// contains such a string.
 func marshalLossless(value any) ([]byte, error) {
 	if s := stringIn(value); !utf8.ValidString(s) {
 		return marshalBinaryString(s), nil
 	}
-	return json.Marshal(value)
+	return marshalValidUTF8(value, true)
 }
 
 // stringIn returns the string that value is or points to, or "". It ignores types that have their own encoding.
@@ -60,14 +68,32 @@ func marshalBinaryString(s string) []byte {
 	return append(text, '"')
 }
 
-// unmarshalValue is like json.Unmarshal, but reverses marshalBinaryString.
+// unmarshalValue is like json.Unmarshal, but reverses marshalBinaryString, and fails if it had to alter a string.
 func unmarshalValue(text []byte, into any) error {
-	if err := json.Unmarshal(text, into); err != nil || text[0] != '"' {
+	if err := json.Unmarshal(text, into); err != nil {
 		return err
 	}
 	if !bytes.Contains(text, []byte(`\ud`)) && !bytes.Contains(text, []byte(`\uD`)) {
 		return nil
 	}
+	genuine := 0 // U+FFFD that the target is sure to have got from text
+	if text[0] == '"' {
+		restoreBinaryString(text, into)
+		genuine = bytes.Count(text, []byte("\ufffd")) + bytes.Count(bytes.ToLower(text), []byte(`\ufffd`))
+	}
+	isLone := func(match []int) bool { return match[2] >= 0 }
+	if _, isRaw := into.(*json.RawMessage); isRaw || !slices.ContainsFunc(loneSurrogates.FindAllSubmatchIndex(text, -1), isLone) {
+		return nil
+	}
+	// The target may have skipped the string, or kept its text.
+	if decoded, _ := marshalValue(into); bytes.Count(decoded, []byte("\ufffd")) > genuine {
+		return errLoneSurrogate
+	}
+	return nil
+}
+
+// restoreBinaryString decodes the JSON string text again, if package json has decoded it into a plain string.
+func restoreBinaryString(text []byte, into any) {
 	switch target := into.(type) {
 	case json.Unmarshaler, encoding.TextUnmarshaler: // it has decoded itself
 	case *any:
@@ -79,7 +105,6 @@ func unmarshalValue(text []byte, into any) error {
 			v.SetString(unmarshalBinaryString(text))
 		}
 	}
-	return nil
 }
 
 // unmarshalBinaryString decodes text, which must be a valid JSON string.

@@ -62,3 +62,30 @@ func TestNamedBinaryStrings(t *testing.T) {
 		t.Errorf(`read %q, want "encoded"`, plain)
 	}
 }
+
+func TestNestedBinaryStrings(t *testing.T) {
+	t.Parallel()
+	store := storetest.Start(t, 1, 1).Client()
+	ctx := t.Context()
+	type user struct{ Hash string }
+	for _, value := range []any{user{"\xff"}, []string{"caf\xe9"}, map[string]int{"\xfe": 1}} {
+		wantErr(t, store.Put(ctx, "k", value), client.Invalid)
+		wantErr(t, store.Put(ctx, "k", 1, client.IfValue(value)), client.Invalid)
+		wantErr(t, store.Insert(ctx, "k", value), client.Invalid)
+	}
+	wantErr(t, store.Insert(ctx, "k", "\xff"), client.Invalid)
+	wantErr(t, store.Remove(ctx, "k", "\xff"), client.Invalid)
+
+	const text = `{"Hash":"\udcff","Name":"\ud83d\udc80","Other":"\ufffd"}`
+	wantErr(t, store.Put(ctx, "k", json.RawMessage(text)), nil)
+	wantErr(t, errOf(store.Get(ctx, "k", new(user))), client.Invalid)
+	wantErr(t, errOf(store.Get(ctx, "k", new(any))), client.Invalid)
+	wantErr(t, errOf(client.Update(ctx, store, "k", func(u user, _ bool) (user, error) { return user{u.Hash + "!"}, nil })), client.Invalid)
+	var name struct{ Name string }
+	var raw json.RawMessage
+	wantErr(t, errOf(store.Get(ctx, "k", &name)), nil)
+	wantErr(t, errOf(store.Get(ctx, "k", &raw)), nil)
+	if name.Name != "💀" || string(raw) != text {
+		t.Errorf("read %q and %s from %s", name.Name, raw, text)
+	}
+}

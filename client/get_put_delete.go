@@ -61,8 +61,8 @@ func (s *Store) GetEntry(ctx context.Context, key string) (entry Entry, exists b
 
 // Put sets a key to the JSON encoding of value. Use [Bytes] for a file.
 //
-// A value of a string type without its own marshaler is read back unchanged, even if it is not valid UTF-8. In any
-// other string, such as a field of a struct, package json replaces invalid bytes with U+FFFD, so use []byte there.
+// A value of a string type without its own marshaler is read back unchanged, even if it is not valid UTF-8. Any
+// other such string, for example a field of a struct, makes the write [Invalid], so use []byte there.
 func (s *Store) Put(ctx context.Context, key string, value any, options ...Option) error {
 	_, err := s.sendWrite(ctx, newSingleKeyWrite(newPutChange(key, value), options))
 	return err
@@ -75,7 +75,7 @@ func (s *Store) Delete(ctx context.Context, key string, options ...Option) (exis
 }
 
 // Touch makes a key expire after ttl, rounded up to whole seconds, without changing its value. It reports whether the
-// key exists; a missing key stays missing. Touch needs a quorum.
+// key exists; a missing key stays missing. ttl must be positive. Touch needs a quorum.
 func (s *Store) Touch(ctx context.Context, key string, ttl time.Duration, options ...Option) (exists bool, err error) {
 	w := newSingleKeyWrite(newTouchChange(key, ttl), options)
 	w.asTransaction = true

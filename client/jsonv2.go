@@ -15,6 +15,13 @@ func marshalUnescaped(value any) ([]byte, error) {
 	return jsonv2.Marshal(value, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false), jsontext.EscapeForJS(false))
 }
 
+// marshalValidUTF8 is like json.Marshal, or without escape like marshalUnescaped, but fails if a string in value is not
+// valid UTF-8.
+func marshalValidUTF8(value any, escape bool) ([]byte, error) {
+	return jsonv2.Marshal(value, json.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(false),
+		jsontext.EscapeForHTML(escape), jsontext.EscapeForJS(escape))
+}
+
 // encodesItselfInV2 reports whether json.Marshal calls a method of value that it ignores without encoding/json/v2.
 func encodesItselfInV2(value any) bool {
 	switch value.(type) {

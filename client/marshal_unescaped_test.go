@@ -13,3 +13,11 @@ func TestMarshalUnescaped(t *testing.T) {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }
+
+func TestMarshalValidUTF8(t *testing.T) {
+	for text, isValid := range map[string]bool{"\ufffd": true, `\ufffd`: true, "\xff": false, "\\\xff": false} {
+		if _, err := marshalValidUTF8([]string{text}, true); (err == nil) != isValid {
+			t.Errorf("%q: got the error %v", text, err)
+		}
+	}
+}

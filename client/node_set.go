@@ -143,6 +143,19 @@ func (s *nodeSet) writeDeadline(n *node, upload time.Duration) string {
 	return time.Now().Add(n.clockOffset + time.Second + maxWriteDelay + upload).UTC().Format(time.RFC3339Nano)
 }
 
+// anyTime returns the time at a node that has responded, rounded down by up to a second.
+func (s *nodeSet) anyTime() (now time.Time, known bool) {
+	nodes := s.all()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, n := range nodes {
+		if n.clockKnown {
+			return time.Now().Add(n.clockOffset), true
+		}
+	}
+	return time.Time{}, false
+}
+
 // markResponsive marks n as responsive, records whether it lags and which leader it names, and estimates its clock
 // offset from the Date header.
 func (s *nodeSet) markResponsive(n *node, header http.Header) {

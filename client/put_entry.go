@@ -14,8 +14,8 @@ const maxExpiryWrites = 3
 // the second in which the entry expires, so repeated copies do not extend its life. That may take more than one write,
 // so PutEntry accepts neither a condition nor the option [IdempotencyKey].
 //
-// If the entry has already expired, PutEntry deletes its key and reports false. The option [TTL] applies only to an entry
-// without an expiry time.
+// If the entry has already expired by the cluster's time, PutEntry deletes its key and reports false. The option [TTL]
+// applies only to an entry without an expiry time.
 func (s *Store) PutEntry(ctx context.Context, entry Entry, options ...Option) (stored bool, err error) {
 	if entry.Expires.IsZero() {
 		_, err := s.sendEntryWrite(ctx, newSingleKeyWrite(newPutChange(entry.Key, entry.Value), options))
@@ -24,12 +24,16 @@ func (s *Store) PutEntry(ctx context.Context, entry Entry, options ...Option) (s
 	want := entry.Expires.Truncate(time.Second)
 	var correction time.Duration
 	for range maxExpiryWrites {
-		if time.Until(entry.Expires) <= 0 {
+		now, known := s.clusterTime()
+		if !known {
+			return stored, &Error{Code: Unavailable, Key: entry.Key, Reason: "no node has reported the time, so the entry's expiry cannot be judged"}
+		}
+		if !entry.Expires.After(now) {
 			w := newSingleKeyWrite(newDeleteChange(entry.Key), append(slices.Clip(options), withoutTTL))
 			_, err := s.sendEntryWrite(ctx, w)
 			return false, err
 		}
-		ttl := TTL(max(time.Until(want)+correction, time.Second))
+		ttl := TTL(max(want.Sub(now)+correction, time.Second))
 		w := newSingleKeyWrite(newPutChange(entry.Key, entry.Value), append(slices.Clip(options), ttl))
 		resp, err := s.sendEntryWrite(ctx, w)
 		switch {
@@ -39,8 +43,8 @@ func (s *Store) PutEntry(ctx context.Context, entry Entry, options ...Option) (s
 			return false, err
 		}
 		stored = true
-		// The node counts whole seconds from the arrival of the write. A larger offset than one second is clock skew,
-		// and the remaining time to live is then more accurate than the expiry time.
+		// The node counts whole seconds from the arrival of the write. A larger offset than one second comes from that
+		// node's clock, and the remaining time to live is then more accurate than the expiry time.
 		offset := want.Sub(resp.Expires.Truncate(time.Second))
 		if offset.Abs() != time.Second {
 			break
@@ -48,6 +52,18 @@ func (s *Store) PutEntry(ctx context.Context, entry Entry, options ...Option) (s
 		correction += offset
 	}
 	return true, nil
+}
+
+// clusterTime returns the time on which a majority of the nodes agree or, failing that, the time of one of them. It
+// first asks the nodes if it knows neither.
+func (s *Store) clusterTime() (now time.Time, known bool) {
+	if _, known = s.nodes.anyTime(); !known {
+		s.fetchStatuses(s.nodes.all(), func(*node, *clusterStatus) {})
+	}
+	if millis := s.clock.now(); millis != 0 {
+		return time.UnixMilli(millis), true
+	}
+	return s.nodes.anyTime()
 }
 
 // withoutTTL cancels an earlier option TTL, which a deletion must not have.

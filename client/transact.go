@@ -18,10 +18,11 @@ import (
 // 128 keys.
 //
 // The parts may also change other keys and place conditions on them. If such a condition or a bound fails, Transact
-// fails with [NotMet].
+// fails with [NotMet]. If the conflicts last for [Config].Patience, it fails with [Unavailable].
 func (s *Store) Transact(
 	ctx context.Context, keys []string, decide func(read map[string]Entry) ([]Part, error),
 ) (map[string]Result, error) {
+	begin := time.Now()
 	read, err := s.read(ctx, request{needsQuorum: true}, keys)
 	for pause := time.Millisecond; err == nil; pause = min(2*pause, policy.MinBackoff) {
 		unchanged := make(map[string]keyChange, len(keys)) // built first, because decide may modify read
@@ -45,7 +46,11 @@ func (s *Store) Transact(
 		if a, err = s.sendWrite(ctx, w); err == nil {
 			return w.resultsByKey(a), nil
 		}
-		if key, failed := keyOfFailedCondition(err); !failed || !slices.Contains(keys, key) || !w.changeForKey(key).failedOnCondition(a) {
+		key, failed := keyOfFailedCondition(err)
+		if !failed || !slices.Contains(keys, key) || !w.changeForKey(key).failedOnCondition(a) {
+			break
+		}
+		if err = s.checkRetry(begin, key); err != nil {
 			break
 		}
 		sleepContext(ctx, rand.N(pause)) // jitter keeps two callers from conflicting forever

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+	"time"
 )
 
 // Update atomically replaces the value of a key, using compare-and-swap. It needs a quorum.
@@ -15,7 +16,7 @@ import (
 // change receives the current value, or nil if the key does not exist. It returns the new value, or nil to delete the
 // key. If another client writes the key first, change is called again with that client's value. If change returns an
 // error, Update returns that error and writes nothing. With the setting [Available], that error may be based on a
-// stale value.
+// stale value. If the conflicts last for [Config].Patience, Update fails with [Unavailable].
 //
 // When clients keep conflicting on a key, the cluster queues them and reserves the key for each in turn for 50 ms, so
 // change should be fast.
@@ -35,6 +36,7 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 		return template.err
 	}
 	options = slices.Clip(options)
+	begin := time.Now()
 	a, err := s.get(ctx, key, true)
 	for err == nil { // a rejected write returns the committed value
 		old := a.Value
@@ -60,12 +62,20 @@ func (s *Store) Update(ctx context.Context, key string, change func(old json.Raw
 		if failed, _ := keyOfFailedCondition(err); failed != key || !w.changes[0].failedOnCondition(a) {
 			return err
 		}
-		err = nil
 		if readOnly && bytes.Equal(a.Value, old) {
-			break
+			return nil
 		}
+		err = s.checkRetry(begin, key)
 	}
 	return err
+}
+
+// checkRetry returns an error if a call that started at begin is too old to retry after a conflict on key.
+func (s *Store) checkRetry(begin time.Time, key string) error {
+	if time.Since(begin) < s.timeout {
+		return nil
+	}
+	return &Error{Code: Unavailable, Key: key, Reason: "other clients kept changing the key until Config.Patience ended; nothing was written"}
 }
 
 // conditionIfUnchanged returns an Option that makes a write succeed only if the key still has the given value or, if

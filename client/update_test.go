@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -124,5 +125,47 @@ func TestNoOpUpdate(t *testing.T) {
 	}
 	if _, err := client.Update(ctx, store, "lease", func(n int, _ bool) (int, error) { return n + 1, nil }); !errors.Is(err, client.Invalid) {
 		t.Errorf("a text is taken for a number: %v", err)
+	}
+}
+
+func TestConflictsEndWithPatience(t *testing.T) {
+	t.Parallel()
+	cluster := storetest.Start(t, 1, 1)
+	other := cluster.Client()
+	store := open(t, client.Config{Nodes: cluster.Addresses(), Patience: 2 * time.Second})
+	ctx := t.Context()
+	interfere := func(key string) error {
+		time.Sleep(100 * time.Millisecond)
+		return errOf(other.Add(ctx, key, 1))
+	}
+	var errs [2]error
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		errs[0] = store.Update(ctx, "a", func(json.RawMessage) (any, error) { return -1, interfere("a") })
+	})
+	_, errs[1] = store.Transact(ctx, []string{"b"}, func(map[string]client.Entry) ([]client.Part, error) {
+		return []client.Part{client.Put("b", -1)}, interfere("b")
+	})
+	wg.Wait()
+	for _, err := range errs {
+		if !errors.Is(err, client.Unavailable) || !strings.Contains(err.Error(), "kept changing") {
+			t.Errorf("got %v, want Unavailable because of conflicts", err)
+		}
+	}
+}
+
+func TestTimeToLiveMustBePositive(t *testing.T) {
+	t.Parallel()
+	store := storetest.Start(t, 1, 1).Client()
+	ctx := t.Context()
+	wantErr(t, store.Put(ctx, "k", 1), nil)
+	for _, ttl := range []time.Duration{0, -time.Millisecond} {
+		wantErr(t, store.Put(ctx, "k", 2, client.TTL(ttl)), client.Invalid)
+		wantErr(t, errOf(store.Add(ctx, "k", 1, client.SlidingTTL(ttl))), client.Invalid)
+		wantErr(t, errOf(store.Touch(ctx, "k", ttl)), client.Invalid)
+		wantErr(t, errOf(store.TryAcquire(ctx, "lease", "ada", ttl)), client.Invalid)
+	}
+	if entry, _, err := store.GetEntry(ctx, "k"); err != nil || string(entry.Value) != "1" || !entry.Expires.IsZero() {
+		t.Errorf("got %+v, %v; want 1 without an expiry time", entry, err)
 	}
 }

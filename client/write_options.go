@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"time"
 )
@@ -30,7 +31,7 @@ func (o Option) addToWrite(w *writeBuilder) {
 }
 
 // TTL makes the key expire after the given duration, rounded up to whole seconds, unless a Put replaces it before
-// then. A duration of zero counts as one second; for a key that does not expire, omit the option.
+// then. The duration must be positive; for a key that does not expire, omit the option.
 //
 // A counter or set that already has an expiry time keeps it, so the first change starts a fixed window. Every change of
 // a counter or set that expires needs a quorum.
@@ -44,6 +45,10 @@ func SlidingTTL(after time.Duration) Option { return ttlOption(after, true) }
 func KeepTTL() Option { return Option{applyKey: func(c *keyChange) { c.KeepTTL = true }} }
 
 func ttlOption(after time.Duration, refresh bool) Option {
+	if after <= 0 {
+		reason := fmt.Sprintf("the time to live must be positive, got %v; omit it for a key that does not expire", after)
+		return Option{applyKey: func(c *keyChange) { c.err = &Error{Code: Invalid, Key: c.key, Reason: reason} }}
+	}
 	seconds := json.Number(strconv.FormatInt(int64((after-1)/time.Second+1), 10))
 	return Option{applyKey: func(c *keyChange) { c.TTL, c.Refresh = seconds, refresh }}
 }

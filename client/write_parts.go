@@ -89,13 +89,13 @@ func newTouchChange(key string, ttl time.Duration) keyChange {
 
 func newSetInsertChange(key string, element any) keyChange {
 	c := keyChange{key: key}
-	c.Insert = []json.RawMessage{c.encodeOrRecordError(marshalUnescaped, element)}
+	c.Insert = []json.RawMessage{c.encodeOrRecordError(marshalElement, element)}
 	return c
 }
 
 func newSetRemoveChange(key string, element any) keyChange {
 	c := keyChange{key: key}
-	c.Remove = []json.RawMessage{c.encodeOrRecordError(marshalUnescaped, element)}
+	c.Remove = []json.RawMessage{c.encodeOrRecordError(marshalElement, element)}
 	return c
 }
 
@@ -118,6 +118,14 @@ func marshalValue(value any) ([]byte, error) {
 		return marshalUnescaped(value)
 	}
 	return marshalLossless(value)
+}
+
+// marshalElement encodes an element of a set.
+func marshalElement(element any) ([]byte, error) {
+	if _, isEncoded := element.(json.RawMessage); isEncoded {
+		return marshalUnescaped(element)
+	}
+	return marshalValidUTF8(element, false)
 }
 
 // withOptions returns c with the given per-key options applied.

@@ -216,7 +216,7 @@ class Store:
         exception, nothing is written; with "available", it may have seen stale entries. A failed bound,
         or a failed condition on another key, raises NotMet.
         """
-        return transact(self._for_command(consistency), as_list("keys", keys) or [], decide)
+        return transact(self._for_command(consistency), as_list("keys", keys) or [], decide, self._timeout)
 
     def add(
         self, key: str, amount: int, *, min: int | None = None, max: int | None = None, ttl: float | None = None,
@@ -285,7 +285,7 @@ class Store:
         It is called again if another client writes the key first. Its exceptions are treated as in
         transact. ttl and keep_ttl work as for put, but without ttl an unchanged value keeps its expiry time.
         """
-        return update(self._for_command(consistency), key, change, default, ttl, keep_ttl)
+        return update(self._for_command(consistency), key, change, default, ttl, keep_ttl, self._timeout)
 
     def keys(
         self, prefix: str = "", *, after: str | None = None, end: str | None = None, limit: int | None = None,

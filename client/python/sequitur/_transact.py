@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import copy
 import random
+import time
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
@@ -11,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ._cancel import sleep
 from ._change import NO_TAG, UNSET, Change, Result
 from ._entry import Entry
-from ._errors import Invalid, NotMet
+from ._errors import Invalid, NotMet, Unavailable
 from ._json import encode, stored
 from ._policy import MIN_BACKOFF
 
@@ -26,8 +27,10 @@ Decide = Callable[[dict[str, Entry]], Iterable[Change]]
 
 def update(
     store: Store, key: str, change: Callable[[Any], Any], default: Any, ttl: float | None, keep_ttl: bool,
+    timeout: float,
 ) -> Any:
     """Implement Store.update."""
+    deadline = time.monotonic() + timeout
     entry = store.get_entry(key)
     while True:
         if entry and not entry.tag:
@@ -49,10 +52,12 @@ def update(
             entry = error.current
             if keep and tag == (entry.tag if entry else None):
                 return value
+            _check_retry(deadline, key)
 
 
-def transact(store: Store, keys: list[str], decide: Decide) -> list[Result]:
+def transact(store: Store, keys: list[str], decide: Decide, timeout: float) -> list[Result]:
     """Implement Store.transact."""
+    deadline = time.monotonic() + timeout
     pause = 0.001
     while True:
         read = store.read(keys)
@@ -70,8 +75,15 @@ def transact(store: Store, keys: list[str], decide: Decide) -> list[Result]:
             if any(c.key == error.key and (c.min, c.max, c.if_lease) != (None, None, None) for c in changes):
                 if tags[error.key] == (_tag_of(store, error.current) if error.current else None) != NO_TAG:
                     raise
+            _check_retry(deadline, error.key)
         sleep(random.uniform(0, pause))  # jitter keeps two callers from conflicting forever
         pause = min(2 * pause, MIN_BACKOFF)
+
+
+def _check_retry(deadline: float, key: str) -> None:
+    """Raise Unavailable if it is too late to retry after a conflict on key."""
+    if time.monotonic() >= deadline:
+        raise Unavailable("other clients kept changing the key until the timeout; nothing was written", key) from None
 
 
 def _tag_of(store: Store, entry: Entry) -> str:

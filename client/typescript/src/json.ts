@@ -1,11 +1,30 @@
 import { StoreError } from "./errors.js";
+import { randomWords } from "./random.js";
+
+// Before Node 22, JSON can neither read nor write the digits of a number. So a large integer passes through it as a
+// string with a random prefix.
+let marker: string | undefined;
+const integerMarker = () => (marker ??= `${randomWords(4).join("_")}_`);
+
+const LONG_NUMBER = /[:,[]\s*-?\d{16}/;
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+
+/** Parses a response. An integer whose digits a number would not keep becomes a bigint. */
+export function decode<T>(text: string): T {
+  if (!LONG_NUMBER.test(text)) return JSON.parse(text);
+  const prefix = integerMarker();
+  const isRounded = (token: string) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
+  const marked = text.replace(STRING_OR_NUMBER, (token) => (isRounded(token) ? `"${prefix}${token}"` : token));
+  const isMarked = (part: unknown): part is string => typeof part === "string" && part.startsWith(prefix);
+  return JSON.parse(marked, (_, part: unknown) => (isMarked(part) ? BigInt(part.slice(prefix.length)) : part));
+}
 
 /** Returns a value as JSON. Fails with "invalid" if that would lose data at any depth. */
 export function encode(key: string, value: unknown): string {
   try {
     const text: string | undefined = JSON.stringify(value, rejectLoss);
     if (text === undefined) throw new TypeError(`unsupported type ${typeof value}`);
-    return text;
+    return marker ? text.replace(new RegExp(`"${marker}(-?\\d+)"`, "g"), "$1") : text;
   } catch (error) {
     throw new StoreError("invalid", `cannot encode the value as JSON: ${error}`, key, "", error);
   }
@@ -21,6 +40,7 @@ export function rejectOmitted(key: string, name: string, value: unknown): void {
 
 /** A replacer for JSON.stringify, which has already applied any `toJSON` method to `part`. */
 function rejectLoss(this: Record<string, unknown>, name: string, part: unknown): unknown {
+  if (typeof part === "bigint") return integerMarker() + part;
   const lost = describeLoss(this, name, part);
   if (lost) throw new TypeError(name ? `${lost} (at ${JSON.stringify(name)})` : lost);
   return part;

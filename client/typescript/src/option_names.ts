@@ -23,25 +23,10 @@ export const OPTIONS = {
   lease: [...call, "ttl", "changes", "waitMs"],
 } as const;
 
-const MAX_WARNINGS = 100;
-const warned = new Set<string>();
-
-/** Warns once about each option that a method does not have. An error would break programs that pass extra fields. */
-export function warnOfUnknown(options: object, known: readonly Name[]): void {
+/** Rejects an option that a method does not have. Ignoring it could make a write unconditional, or permanent. */
+export function checkOptions(options: object, known: readonly Name[], key = ""): void {
   for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || known.includes(name as Name) || warned.has(name) || warned.size >= MAX_WARNINGS) continue;
-    warned.add(name);
-    console.warn(`sequitur-kv: ignoring the option ${JSON.stringify(name)}, which is not one of ${known.join(", ")}`);
+    if (value === undefined || known.includes(name as Name)) continue;
+    throw new StoreError("invalid", `this call has no option ${JSON.stringify(name)}, only ${known.join(", ")}`, key);
   }
-}
-
-/** Like `warnOfUnknown`, but rejects what looks like a condition. Ignoring it would make the write unconditional. */
-export function checkWriteOptions(key: string, options: object, known: readonly Name[]): void {
-  for (const [name, value] of Object.entries(options)) {
-    if (value === undefined || !/^if/i.test(name) || known.includes(name as Name)) continue;
-    const meant = known.find((option) => option.toLowerCase() === name.toLowerCase().replace(/[-_]/g, ""));
-    const advice = meant ? `use ${meant}` : "set the condition on a change of write";
-    throw new StoreError("invalid", `this call has no option ${name}; ${advice}`, key);
-  }
-  warnOfUnknown(options, known);
 }

@@ -3,6 +3,7 @@ import { TIME_HEADER } from "./deadlines.js";
 import { entryOf, keyOf, type Entry, type ListedEntry, type ListedKey } from "./entry.js";
 import { StoreError, type Code } from "./errors.js";
 import { OtherCluster } from "./identity.js";
+import { decode } from "./json.js";
 import type { Node } from "./node.js";
 
 export interface Request {
@@ -102,7 +103,7 @@ export async function readReply(response: Response, writes: boolean): Promise<Re
   const text = await response.text();
   let fields: Fields | null = null;
   try {
-    fields = JSON.parse(text);
+    fields = decode(text);
   } catch {
     // Not JSON, so classify the response by its status.
   }

@@ -8,7 +8,7 @@ import { Lease, type Write } from "./lease.js";
 import { LeaseWaiter } from "./lease_queue.js";
 import { listPages, readRequest, withPrefixes } from "./listing.js";
 import { parseNodeUrl, Nodes } from "./nodes.js";
-import { checkWriteOptions, OPTIONS, warnOfUnknown } from "./option_names.js";
+import { checkOptions, OPTIONS } from "./option_names.js";
 import type {
   AddOptions, CallOptions, Config, Consistency, DeleteOptions, DirectoryOptions, LeaseOptions, ListOptions, PutOptions,
   SetOptions, UpdateOptions, WatchOptions, WriteOptions,
@@ -16,7 +16,7 @@ import type {
 import { releaseStreams } from "./release.js";
 import { entryIn, type Reply, type Fields, type Request } from "./request.js";
 import { Session } from "./session.js";
-import { Scope } from "./time.js";
+import { now, Scope } from "./time.js";
 import { transact, type Decide } from "./transact.js";
 import { update } from "./update.js";
 import { Watch } from "./watch.js";
@@ -31,7 +31,7 @@ const MAX_CHANGES = 128; // in a transaction
  *
  * Values are stored as JSON. One whose content JSON would lose is "invalid", at any depth: a Map, a Set, binary data,
  * an Error or NaN, for example. An object with a `toJSON` method, such as a Date, is stored as that method's result.
- * Wrap binary data in `Bytes`.
+ * Wrap binary data in `Bytes`. An integer that a number would round is read as a bigint, which can be written back.
  */
 export class Store {
   #nodes: Nodes;
@@ -41,7 +41,7 @@ export class Store {
 
   /** `nodes` lists one or more members of the cluster, as host:port or as URLs. The others are discovered. */
   constructor(nodes: string | readonly string[], config: Config = {}) {
-    warnOfUnknown(config, OPTIONS.config);
+    checkOptions(config, OPTIONS.config);
     this.#given = [nodes].flat().map(parseNodeUrl);
     this.#config = { ...config };
     if (this.#given.length === 0) throw new StoreError("invalid", "nodes must list at least one node");
@@ -84,7 +84,7 @@ export class Store {
 
   /** Returns the value of a key with its ETag, revision and expiry time, or `undefined` if the key does not exist. */
   async getEntry<T = unknown>(key: string, options: CallOptions = {}): Promise<Entry<T> | undefined> {
-    warnOfUnknown(options, OPTIONS.call);
+    checkOptions(options, OPTIONS.call);
     return this.#getEntry(key, options);
   }
 
@@ -94,7 +94,7 @@ export class Store {
 
   /** Reads up to 10,000 keys from one consistent snapshot. Missing keys are omitted. */
   async read<T = unknown>(keys: readonly string[], options: CallOptions = {}): Promise<Map<string, Entry<T>>> {
-    warnOfUnknown(options, OPTIONS.call);
+    checkOptions(options, OPTIONS.call);
     return this.#read(keys, options);
   }
 
@@ -112,7 +112,7 @@ export class Store {
    * revision, or the previous value.
    */
   async put(key: string, value: unknown, options: PutOptions = {}): Promise<string | undefined> {
-    checkWriteOptions(key, options, OPTIONS.put);
+    checkOptions(options, OPTIONS.put, key);
     const { ttl, keepTtl, ifRevision } = options;
     if (keepTtl || ifRevision) return (await this.#writeOne({ key, value, ttl, keepTtl }, options))?.tag;
     return (await this.#call(putRequest(key, value, options), options)).tag;
@@ -129,13 +129,13 @@ export class Store {
    * missing key stays missing. Needs a quorum.
    */
   async touch(key: string, ttl: number, options: DeleteOptions = {}): Promise<boolean> {
-    checkWriteOptions(key, options, OPTIONS.delete);
+    checkOptions(options, OPTIONS.delete, key);
     return (await this.#writeOne({ key, touch: true, ttl: seconds(ttl) }, options))?.existed === true;
   }
 
   /** Deletes a key and reports whether it existed. */
   async delete(key: string, options: DeleteOptions = {}): Promise<boolean> {
-    checkWriteOptions(key, options, OPTIONS.delete);
+    checkOptions(options, OPTIONS.delete, key);
     if (options.ifRevision) return (await this.#writeOne({ key, delete: true }, options))?.existed === true;
     return !(await this.#call(deleteRequest(key, options), options)).code;
   }
@@ -145,7 +145,7 @@ export class Store {
    * the value. One with more than 4 KiB of JSON is "invalid", and remains. Needs a quorum.
    */
   async take<T = unknown>(key: string, options: DeleteOptions = {}): Promise<T | undefined> {
-    checkWriteOptions(key, options, OPTIONS.delete);
+    checkOptions(options, OPTIONS.delete, key);
     return (await this.#writeOne({ key, delete: true, previous: true }, options))?.previous as T | undefined;
   }
 
@@ -165,7 +165,7 @@ export class Store {
       const reason = `deletePrefix has no option ${name}; to delete a range, list its keys and delete them with write`;
       throw new StoreError("invalid", reason, prefix);
     }
-    checkWriteOptions(prefix, options, OPTIONS.write);
+    checkOptions(options, OPTIONS.write, prefix);
     let count = 0;
     const list = (request: Request) => this.#call(request, options);
     for await (const { keys = [] } of listPages(list, prefix, false, {})) {
@@ -182,7 +182,7 @@ export class Store {
    * nothing is written, and the `key` of the "not-met" error identifies the change.
    */
   async write(changes: readonly Change[], options: WriteOptions = {}): Promise<Result[]> {
-    checkWriteOptions(changes[0]?.key ?? "", options, OPTIONS.write);
+    checkOptions(options, OPTIONS.write, changes[0]?.key);
     return this.#write(changes, options);
   }
 
@@ -201,11 +201,11 @@ export class Store {
   async transact<T = unknown>(
     keys: readonly string[], decide: Decide<T>, options: CallOptions = {},
   ): Promise<Result[]> {
-    warnOfUnknown(options, OPTIONS.call);
+    checkOptions(options, OPTIONS.call);
     return transact(this.#forCommand(), keys, decide, { signal: options.signal, consistency: options.consistency });
   }
 
-  /** Returns the methods for a read-modify-write cycle, which needs a quorum with every setting. */
+  /** Returns the methods and the deadline for a read-modify-write cycle, which needs a quorum with every setting. */
   #forCommand() {
     return {
       getEntry: <T>(key: string, options: CallOptions) => this.#getEntry<T>(key, options, true),
@@ -213,12 +213,13 @@ export class Store {
       put: this.put.bind(this),
       delete: this.delete.bind(this),
       write: this.write.bind(this),
+      deadline: now() + (this.#config.timeoutMs ?? DEFAULT_TIMEOUT),
     };
   }
 
   /** Adds to a counter and returns the new value. */
   async add(key: string, amount: number, options: AddOptions = {}): Promise<number> {
-    checkWriteOptions(key, options, OPTIONS.add);
+    checkOptions(options, OPTIONS.add, key);
     const { min, max, ttl, refresh, ...others } = options;
     const [result] = await this.write([{ key, add: amount, min, max, ttl, refresh }], others);
     return result?.value as number;
@@ -226,14 +227,14 @@ export class Store {
 
   /** Adds an element to a set. Elements are compared by JSON value. */
   async insert(key: string, element: unknown, options: SetOptions = {}): Promise<void> {
-    checkWriteOptions(key, options, OPTIONS.set);
+    checkOptions(options, OPTIONS.set, key);
     const { ttl, refresh, ...others } = options;
     await this.write([{ key, insert: [element], ttl, refresh }], others);
   }
 
   /** Removes an element from a set. To learn whether it was there, use `write` and the result's `removed`. */
   async remove(key: string, element: unknown, options: SetOptions = {}): Promise<void> {
-    checkWriteOptions(key, options, OPTIONS.set);
+    checkOptions(options, OPTIONS.set, key);
     const { ttl, refresh, ...others } = options;
     await this.write([{ key, remove: [element], ttl, refresh }], others);
   }
@@ -244,7 +245,7 @@ export class Store {
    * After the error "unknown", the client releases in the background any lease that it may have acquired.
    */
   async tryAcquire(key: string, holder: unknown, options: LeaseOptions): Promise<Lease> {
-    warnOfUnknown(options, OPTIONS.lease);
+    checkOptions(options, OPTIONS.lease);
     const { ttl, signal, changes } = options;
     this.#consistency(options); // it must be valid, although an acquisition is always a command
     const writers = { caller: this.#write, background: this.#leaseSession().#write };
@@ -256,6 +257,7 @@ export class Store {
    * the lease in order of arrival.
    */
   async acquire(key: string, holder: unknown, options: LeaseOptions & { waitMs?: number }): Promise<Lease> {
+    checkOptions(options, OPTIONS.lease);
     const { ttl, signal, waitMs = Infinity, changes = [] } = options;
     this.#consistency(options); // fail before the wait
     const tryAcquire = () => this.tryAcquire(key, holder, options);
@@ -289,13 +291,13 @@ export class Store {
     change: (old: T | undefined) => T | undefined | Promise<T | undefined>,
     options: UpdateOptions = {},
   ): Promise<T | undefined> {
-    warnOfUnknown(options, OPTIONS.update);
+    checkOptions(options, OPTIONS.update);
     return update(this.#forCommand(), key, change, options);
   }
 
   /** Yields the keys that start with `prefix`, in byte order. Each page is read at a different time. */
   async *keys(prefix = "", options: DirectoryOptions = {}): AsyncIterableIterator<string> {
-    warnOfUnknown(options, OPTIONS.directory);
+    checkOptions(options, OPTIONS.directory);
     for await (const page of this.#pages(prefix, false, options, options.delimiter)) {
       yield* withPrefixes((page.keys ?? []).map(keyOf), page, options);
     }
@@ -303,7 +305,7 @@ export class Store {
 
   /** Lists a prefix like a directory: yields entries, and child prefixes as strings. The default delimiter is "/". */
   async *directory<T = unknown>(prefix = "", options: DirectoryOptions = {}): AsyncIterableIterator<Entry<T> | string> {
-    warnOfUnknown(options, OPTIONS.directory);
+    checkOptions(options, OPTIONS.directory);
     for await (const page of this.#pages(prefix, true, options, options.delimiter ?? "/")) {
       yield* withPrefixes(pageOf<T>(page).entries, page, options);
     }
@@ -316,13 +318,13 @@ export class Store {
 
   /** Like `entries`, but yields whole pages. Each is causally consistent. */
   async *pages<T = unknown>(prefix = "", options: ListOptions = {}): AsyncIterableIterator<Page<T>> {
-    warnOfUnknown(options, OPTIONS.list);
+    checkOptions(options, OPTIONS.list);
     for await (const page of this.#pages(prefix, true, options)) yield pageOf(page);
   }
 
   /** Returns the entries whose key starts with `prefix`, in byte order, from one consistent snapshot. */
   async snapshot<T = unknown>(prefix = "", options: CallOptions = {}): Promise<Entry<T>[]> {
-    warnOfUnknown(options, OPTIONS.call);
+    checkOptions(options, OPTIONS.call);
     const { signal, consistency } = options;
     const first = await this.#pages(prefix, true, { signal, consistency }).next();
     if (!first.done && !first.value.next) return pageOf<T>(first.value).entries;
@@ -343,7 +345,7 @@ export class Store {
    * to the session. A watch of keys needs only their shards.
    */
   watch<T = unknown>(prefixOrKeys: string | readonly string[] = "", options: WatchOptions = {}): Watch<T> {
-    warnOfUnknown(options, OPTIONS.watch);
+    checkOptions(options, OPTIONS.watch);
     const { signal, position, onStall } = options;
     const settings = { signal, position, onStall, consistency: this.#consistency(options) };
     return new Watch(this.#nodes, this.#session, new WatchScope(prefixOrKeys), settings);

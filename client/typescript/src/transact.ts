@@ -1,9 +1,11 @@
 import { NO_TAG, type Change, type Result } from "./change.js";
 import type { Entry } from "./entry.js";
 import { hasCode, StoreError } from "./errors.js";
+import { encode } from "./json.js";
 import type { CallOptions } from "./options.js";
 import { MIN_BACKOFF } from "./policy.js";
 import { sleep } from "./time.js";
+import { checkRetry } from "./update.js";
 
 /** Computes the changes of a transaction from the entries that exist. */
 export type Decide<T> = (read: Map<string, Entry<T>>) => readonly Change[] | Promise<readonly Change[]>;
@@ -13,6 +15,7 @@ interface TransactStore {
   getEntry(key: string, options: CallOptions): Promise<Entry | undefined>;
   read<T>(keys: readonly string[], options: CallOptions): Promise<Map<string, Entry<T>>>;
   write(changes: readonly Change[], options: CallOptions): Promise<Result[]>;
+  deadline: number; // for the last retry
 }
 
 /** Runs an optimistic read-modify-write transaction. */
@@ -34,6 +37,7 @@ export async function transact<T>(
       // With a bound or a lease, the failure is a conflict only if the key has changed.
       const bounded = changes.some((c) => c.key === key && (c.min ?? c.max ?? c.ifLease) !== undefined);
       if (bounded && tags.get(key) !== NO_TAG && tags.get(key) === (await tagOf(store, current, options))) throw error;
+      checkRetry(store.deadline, key);
     }
     await sleep(Math.random() * pause, options.signal); // jitter keeps two callers from conflicting forever
   }
@@ -42,8 +46,9 @@ export async function transact<T>(
 /** Returns the tag of an entry. If the response had none, as when a proxy drops Prefer, it reads the key alone. */
 async function tagOf(store: TransactStore, entry: Entry | undefined, options: CallOptions) {
   if (!entry || entry.tag) return entry?.tag;
-  const current = await store.getEntry(entry.key, options);
-  return JSON.stringify(current?.value) === JSON.stringify(entry.value) ? current?.tag ?? "" : NO_TAG;
+  const { key, value } = entry;
+  const current = await store.getEntry(key, options);
+  return current && encode(key, current.value) === encode(key, value) ? current.tag ?? "" : NO_TAG;
 }
 
 function ifUnchanged(change: Change, tag?: string): Change {

@@ -3,12 +3,14 @@ import type { Entry } from "./entry.js";
 import { hasCode, StoreError } from "./errors.js";
 import { encode } from "./json.js";
 import type { CallOptions, DeleteOptions, PutOptions, UpdateOptions } from "./options.js";
+import { now } from "./time.js";
 
 /** The part of `Store` that an update uses. */
 interface UpdateStore {
   getEntry<T>(key: string, options: CallOptions): Promise<Entry<T> | undefined>;
   put(key: string, value: unknown, options: PutOptions): Promise<unknown>;
   delete(key: string, options: DeleteOptions): Promise<unknown>;
+  deadline: number; // for the last retry
 }
 
 /** Replaces a value by compare-and-swap. */
@@ -35,5 +37,12 @@ export async function update<T>(
       entry = error.current as Entry<T> | undefined;
       if (keep && entry?.tag === tag) return value;
     }
+    checkRetry(store.deadline, key);
   }
+}
+
+/** Fails if it is too late to retry after a conflict on `key`. */
+export function checkRetry(deadline: number, key: string): void {
+  if (now() < deadline) return;
+  throw new StoreError("unavailable", "other clients kept changing the key until the timeout; nothing was written", key);
 }

@@ -1,6 +1,7 @@
 import { compact, fold, MAX_HEADER, merger, TOKEN_HEADER } from "./compact.js";
 import { entryOf, keyOf, PREFER_METADATA, type Entry, type ListedEntry } from "./entry.js";
 import { checkTokenCluster } from "./identity.js";
+import { decode } from "./json.js";
 import type { Node } from "./node.js";
 import type { Nodes } from "./nodes.js";
 import type { WatchOptions } from "./options.js";
@@ -271,7 +272,7 @@ export class Watch<T = unknown> implements AsyncIterable<WatchStep<T>> {
       if (this.signal.aborted) return;
       if (line.startsWith("id:")) id = line.slice("id:".length).trim();
       if (!line.startsWith("data:")) continue;
-      const event: EventData = JSON.parse(line.slice("data:".length));
+      const event = decode<EventData>(line.slice("data:".length));
       checkTokenCluster(event["causal-metadata"] ?? "", this.nodes.identity.cluster);
       if (event.all) step = { all: true, changes: new Map() };
       if (step.changes.size === 0) revisions = new Map();

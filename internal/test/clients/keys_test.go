@@ -56,8 +56,8 @@ func testSurrogates(t *testing.T, d *driver) {
 	c := d.open("a", object{}, store.Addresses()...)
 	const bytes = `"b/\udcff\udce2\udc82-\udced\udca0\udc80"` // neither this key nor its value is valid UTF-8
 	c.do("put", json.RawMessage(bytes), json.RawMessage(`"\ud800"`)).succeeds()
-	var stored string
-	if _, err := store.Client().Get(t.Context(), "b/\xff\xe2\x82-\xed\xa0\x80", &stored); stored != "\ufffd" {
+	var stored json.RawMessage
+	if _, err := store.Client().Get(t.Context(), "b/\xff\xe2\x82-\xed\xa0\x80", &stored); string(stored) != `"\ud800"` {
 		t.Errorf("the Go client reads %q: %v", stored, err)
 	}
 	if got := string(c.do("entries", "b/").Result); !strings.Contains(got, bytes) || !strings.Contains(got, `"\ud800"`) {

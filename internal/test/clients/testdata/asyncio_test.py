@@ -17,7 +17,8 @@ from http.client import HTTPResponse
 from typing import Any
 from unittest import mock
 
-from sequitur import AsyncStore, Change, Entry, Lease, NotMet, OutcomeUnknown, Store, _cancel, _http, _request
+from sequitur import AsyncStore, Change, Entry, Lease, NotMet, OutcomeUnknown, Store, Unavailable
+from sequitur import _cancel, _http, _request
 
 
 class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
@@ -46,6 +47,22 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
         self.assertEqual([e async for e in store.entries(key)], await store.snapshot(key))
         with self.assertRaises(NotMet):
             await store.put(key, 0, if_absent=True)
+
+    async def test_conflicts_end_at_the_timeout(self) -> None:
+        store, key = AsyncStore(os.environ["NODE"], timeout=2), self.key
+        self.addCleanup(store.close)
+
+        async def interfere(_: object) -> list[Change]:
+            await asyncio.sleep(0.1)
+            await self.store.add(key, 1)
+            return [Change(key, 0)]
+
+        async def change(old: object) -> int:
+            return -len(await interfere(old))
+
+        for call in store.update(key, change), store.transact([key], interfere):
+            with self.assertRaisesRegex(Unavailable, "kept changing"):
+                await call
 
     async def test_options(self) -> None:
         store, keys = self.store, [self.key + name for name in "abc"]

@@ -111,25 +111,32 @@ for (const [runtime, setUp] of [["this runtime", ""], ["an older runtime", "dele
   });
 }
 
-test("an unknown option causes one warning, and valid ones none", async (t) => {
-  const { mock } = t.mock.method(console, "warn", () => {});
-  await store.put("warnings", 1, { ttl: 60, keepTtl: true, ifAbsent: true });
-  await store.add("warnings", 1, { max: 5 });
-  await store.update("warnings", (n) => n + 1, { ttl: 60 });
-  await store.update("warnings", () => undefined, { keepTtl: true });
-  await (await store.acquire("warnings", "ada", { ttl: 60, waitMs: 10_000 })).release();
-  for (let i = 0; i < 2; i++) await store.keys("warnings", { start: "a" }).next();
-  await store.get("warnings", { quorum: true });
-  assert.deepEqual(mock.calls.map((call) => call.arguments[0].split('"')[1]), ["start", "quorum"]);
+test("an unknown option is invalid, and the message names the valid ones", async () => {
+  await store.put("options", 1, { ttl: 60, keepTtl: true, ifAbsent: true, unset: undefined });
+  await store.update("options", (n) => n + 1, { ttl: 60 });
+  for (const [call, message] of [
+    [() => store.put("options", 0, { ifabsent: true }), /"ifabsent", only .*ifAbsent/],
+    [() => store.put("options", 0, { expiry: 1 }), /"expiry", only .*ttl/],
+    [() => store.add("options", -9, { minimum: 0 }), /"minimum", only .*min, max/],
+    [() => store.acquire("options", "ada", { ttl: 60, wait: 1 }), /"wait", only .*waitMs/],
+    [() => store.keys("options", { start: "a" }).next(), /"start", only .*after/],
+    [() => store.get("options", { quorum: true }), /"quorum", only signal, consistency/],
+    [async () => new Store(node, { timeout: 1 }), /"timeout", only .*timeoutMs/],
+  ]) {
+    await assert.rejects(call, { code: "invalid", message });
+  }
+  assert.equal(await store.get("options"), 2);
 });
 
-test("the message about an unknown option names the valid ones", async (t) => {
-  const { mock } = t.mock.method(console, "warn", () => {});
-  await assert.rejects(store.put("advice", 2, { ifabsent: true }), { code: "invalid", message: /use ifAbsent/ });
-  await store.add("advice", -9, { minimum: 0 });
-  await store.insert("advice/set", 1, { expiry: 1 });
-  const lists = mock.calls.map((call) => call.arguments[0].split("quorum, ")[1]);
-  assert.deepEqual(lists, ["min, max, ttl, refresh", "ttl, refresh"]);
+test("conflicts end at the timeout", async () => {
+  const client = new Store(node, { timeoutMs: 2000 });
+  const interfere = (key, result) => async () => {
+    await new Promise((resolve) => setTimeout(resolve, 100));
+    await store.add(key, 1);
+    return result;
+  };
+  const calls = [client.update("busy/1", interfere("busy/1", -1)), client.transact(["busy/2"], interfere("busy/2", []))];
+  await Promise.all(calls.map((call) => assert.rejects(call, { code: "unavailable", message: /kept changing/ })));
 });
 
 test("a write finds the quorum although many open connections lead to an isolated node", async () => {

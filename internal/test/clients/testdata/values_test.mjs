@@ -27,7 +27,6 @@ const lossy = {
   "WeakSet": new WeakSet(),
   "ArrayBuffer": new ArrayBuffer(1),
   "NaN in a typed array": Float64Array.of(NaN),
-  "BigInt64Array": BigInt64Array.of(1n),
   "DataView": new DataView(new ArrayBuffer(1)),
   "Blob": new Blob(["tea"]),
   "Error": Object.assign(new Error("no tea"), { code: 7 }),
@@ -40,7 +39,6 @@ const lossy = {
   "invalid Date": new Date(NaN),
   "Infinity": Infinity,
   "boxed NaN": Object(NaN),
-  "BigInt": 1n,
   "symbol": Symbol("tea"),
   "function in an array": [() => 1],
   "toJSON that returns a Set": { toJSON: () => new Set([1]) },
@@ -70,6 +68,21 @@ for (const [name, call] of Object.entries(calls)) {
     assert.equal(await store.get("lossy"), undefined);
   });
 }
+
+test("large integers keep their digits", async () => {
+  const value = { id: 2n ** 63n - 1n, ids: [-(2n ** 53n) - 1n, 1e20, 0.1], text: '", 9007199254740993', visits: 0 };
+  await store.put("large/a", value);
+  await store.update("large/a", (old) => ({ ...old, visits: old.visits + 1 }));
+  const want = { ...value, visits: 1 };
+  assert.deepEqual(await store.get("large/a"), want);
+  assert.deepEqual((await store.snapshot("large/"))[0].value, want);
+  for await (const { changes } of store.watch("large/")) {
+    assert.deepEqual(changes.get("large/a").value, want);
+    break;
+  }
+  const stored = await fetch(`http://${process.env.STORE_NODE}/key-value-store/large/a`);
+  assert.match(await stored.text(), /"id":9223372036854775807,"ids":\[-9007199254740993,/);
+});
 
 test("the error names the type and the property", async () => {
   await assert.rejects(store.put("lossy", { cart: new Map() }), { message: /this Map .*"cart"/ });
