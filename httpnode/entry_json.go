@@ -125,15 +125,15 @@ const expiryHint = `use "ttl":60 for a time to live in seconds, or "expires":"20
 
 var errExpirySyntax = errors.New(expiryHint)
 
-// ReadEntry parses an entry by the rules for a PUT body: unknown fields are ignored, and insignificant white space
-// is removed from the value. The expiry may be given in the formats of other stores. An expiry that cannot be parsed
-// is an error, because ignoring it would make a temporary key, such as a login session, permanent. So is a time
-// without a zone.
+// ReadEntry parses an entry, and removes insignificant white space from its value. The expiry may be given in the
+// formats of other stores. An unknown field, or an expiry that cannot be parsed, is an error, because ignoring it could
+// make a temporary key, such as a login session, permanent. So is a time without a zone.
 func ReadEntry(text []byte) (e Entry, err error) { return ReadEntryInZone(text, nil) }
 
 // ReadEntryInZone is like ReadEntry, but takes a time without a zone to be in local, unless that is nil.
 func ReadEntryInZone(text []byte, local *time.Location) (e Entry, err error) {
 	var key, value jsonSpan
+	var unknown []string
 	var wrong error // the first invalid expiry
 	err = scanJSONObject(text, func(name []byte, field jsonSpan) {
 		switch string(name) {
@@ -141,14 +141,20 @@ func ReadEntryInZone(text []byte, local *time.Location) (e Entry, err error) {
 			key = field
 		case "value":
 			value = field
+		case "tag", "revision": // of a listing; they describe the source's copy
 		default:
-			if m := optionKindOf(name); (m == optTTL || m == optForeignTTL) && !field.isNull() && wrong == nil {
-				if err := e.parseExpiry(name, field, local); err != nil {
-					wrong = fmt.Errorf("httpnode: invalid %s %.50s; %w", name, field.text, err)
-				}
+			kind, isExpiry := expiryFields[strings.ToLower(withoutSeparators.Replace(string(name)))]
+			if !isExpiry {
+				unknown = append(unknown, fmt.Sprintf("%.50q", name))
+			} else if err := e.parseExpiry(kind, field, local); err != nil && wrong == nil {
+				wrong = fmt.Errorf("httpnode: invalid %s %.50s; %w", name, field.text, err)
 			}
 		}
 	})
+	if err == nil && len(unknown) > 0 {
+		err = fmt.Errorf(`httpnode: unknown field %.300s; an entry has "key", "value", and "ttl" or "expires", so rename or remove any other`,
+			strings.Join(unknown, ", "))
+	}
 	if err == nil {
 		err = e.parseKey(key)
 	}
@@ -189,21 +195,40 @@ func (e *Entry) parseKey(name jsonSpan) (err error) {
 	return nil
 }
 
+// expiryKind is the meaning of a field that sets an expiry.
+type expiryKind uint8
+
+const (
+	expiresAt       expiryKind = iota // a timestamp, or a Unix time in seconds or milliseconds
+	expiresAtMillis                   // a Unix time in milliseconds
+	expiresIn                         // a time to live in seconds
+	expiresInMillis                   // a time to live in milliseconds
+)
+
+// expiryFields has the names that stores give to an expiry, in lower case and without separators.
+var expiryFields = map[string]expiryKind{
+	"expires": expiresAt, "expiresat": expiresAt, "expireat": expiresAt, "exat": expiresAt, "expiration": expiresAt,
+	"pexpireat": expiresAtMillis, "pexpiretime": expiresAtMillis, "pxat": expiresAtMillis,
+	"ttl": expiresIn, "ttlseconds": expiresIn, "expirationttl": expiresIn, "ex": expiresIn, "expiresin": expiresIn, "expirein": expiresIn,
+	"pttl": expiresInMillis, "pexpire": expiresInMillis, "px": expiresInMillis, "ttlms": expiresInMillis,
+}
+
+var withoutSeparators = strings.NewReplacer("-", "", "_", "")
+
 // parseExpiry sets the entry's expiry from a JSON field that holds a timestamp, or a Unix time or a time to
 // live in seconds or milliseconds. -1 means never, as in Redis, and so does the infinity of Postgres. 0 is
 // rejected, because it means "expired" to some programs and "never" to others.
-func (e *Entry) parseExpiry(name []byte, field jsonSpan, local *time.Location) error {
+func (e *Entry) parseExpiry(kind expiryKind, field jsonSpan, local *time.Location) error {
 	text := string(field.text)
 	if field.isString() {
 		text = field.stringValue()
 	}
-	if text == "-1" || text == "infinity" {
+	if field.isNull() || text == "-1" || text == "infinity" {
 		return nil
 	}
 	n, err := strconv.ParseFloat(text, 64)
-	var buf [maxOptionName]byte
-	switch string(normalizeOptionName(name, &buf)) {
-	case "expires", "expiresat", "expireat", "exat", "expiration":
+	switch kind {
+	case expiresAt:
 		if err != nil {
 			if e.Expires, err = timestamp.Parse(text, local); errors.Is(err, timestamp.ErrSyntax) {
 				return errExpirySyntax
@@ -215,15 +240,15 @@ func (e *Entry) parseExpiry(name []byte, field jsonSpan, local *time.Location) e
 			return nil
 		}
 		fallthrough // JavaScript counts milliseconds
-	case "pexpireat", "pexpiretime", "pxat":
+	case expiresAtMillis:
 		if err == nil && n/1000 >= minUnixExpiry && n/1000 <= maxUnixExpiry {
 			e.Expires = time.UnixMilli(int64(n))
 			return nil
 		}
-	case "pttl", "pexpire", "px", "ttlms":
+	case expiresInMillis:
 		n /= 1000
 		fallthrough
-	case "ttl", "ttlseconds", "expirationttl", "ex", "expiresin", "expirein":
+	case expiresIn:
 		if err == nil && n > 0 && n <= maxUnixExpiry {
 			e.TTL = time.Duration(math.Ceil(n)) * time.Second
 			return nil

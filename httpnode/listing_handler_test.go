@@ -235,7 +235,7 @@ func TestEntryExpiry(t *testing.T) {
 	}
 	for _, member := range []string{
 		`"ttl":0`, `"ttl":-2`, `"ttl":"1h"`, `"ttl":true`, `"ttl":1e30`, `"expiration":0`, `"expiration":3600`, `"expiration":190000000000`, `"expiration":1900000000000000`, `"expires":"NaN"`, `"expires":""`,
-		`"expiry":60`, `"pxat":1900000000`, `"pexpireat":0`,
+		`"pxat":1900000000`, `"pexpireat":0`,
 	} {
 		name, value, _ := strings.Cut(member, ":")
 		want := "Invalid " + strings.Trim(name, `"`) + " " + value + "; " + expiryHint
@@ -248,7 +248,7 @@ func TestEntryExpiry(t *testing.T) {
 func TestEntries(t *testing.T) {
 	for _, test := range []struct{ text, key, value, problem string }{
 		{`{"key":"a","value":1}`, "a", "1", ""},
-		{"\ufeff { \"value\" : [ 1, {} ] , \"more\":{}, \"key\" : \"\\u00e9\" } \r", "é", "[1,{}]", ""},
+		{"\ufeff { \"value\" : [ 1, {} ] , \"revision\":\"1\", \"tag\":\"a\", \"key\" : \"\\u00e9\" } \r", "é", "[1,{}]", ""},
 		{`{"key":{"url":"%FF%20%2F"},"value":null}`, "\xff /", "null", ""},
 		{`{"key":"a","value":1,"expires":"2026-01-31T13:00:00.5+01:00"}`, "a", "1", ""},
 		{`{"key":"a","value":1,"expires":null}`, "a", "1", ""},
@@ -257,7 +257,7 @@ func TestEntries(t *testing.T) {
 		{`{"key":"a"}`, "", "", "The value is missing"},
 		{`{"value":1}`, "", "", "The key is missing"},
 		{`{"key":"","value":1}`, "", "", "The key is missing"},
-		{`{"Key":"a","value":1}`, "", "", "The key is missing"},
+		{`{"Key":"a","value":1,"tll":null}`, "", "", `Unknown field "Key", "tll"; an entry has "key", "value", and "ttl" or "expires", so rename or remove any other`},
 		{`{"key":"\ud83d","value":1}`, "", "", "The key contains an unpaired surrogate"},
 		{`{"key":7,"value":1}`, "", "", `The key is not a string; write a key that is not UTF-8 as {"url":"%FF"}`},
 		{`{"key":{"url":"%F"},"value":1}`, "", "", `The key is not a string; write a key that is not UTF-8 as {"url":"%FF"}`},

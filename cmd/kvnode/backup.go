@@ -10,10 +10,13 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 )
 
@@ -26,23 +29,20 @@ const (
 // stdioName is the file name that means standard input or standard output.
 const stdioName = "-"
 
-const backupHelp = `backup --cluster writes a consistent snapshot of the whole cluster to FILE, while the cluster keeps serving.
-ADDRESS can be any node. The snapshot has all of a transaction or none, and every write that a quorum acknowledged
-before the backup began, with its idempotency record. Use kvnode restore to restore it.
+const backupHelp = `backup writes a consistent snapshot of the whole cluster to FILE, while the cluster keeps serving. The snapshot has
+all of a transaction or none, and every write that a quorum acknowledged before the backup began, with its idempotency
+record. Use kvnode restore to restore it.
 
-With --keep N, which implies --cluster, it writes a numbered file into the directory DIR. It then deletes all but the
-newest N backups of this cluster that --keep has written there. A run that fails deletes nothing.
+ADDRESS can be any node, and defaults to --endpoints. If that lists several nodes, each retry uses the next one.
 
-Without --cluster, backup copies only the keys that the node at ADDRESS has on disk, which are those of its shard. That
-works in any state of the cluster, but the backups of two shards are not consistent with each other.
-
-ADDRESS defaults to --endpoints. With --cluster, --endpoints may list several nodes, and each retry uses the next one.
+With --keep N, it writes a numbered file into the directory DIR. It then deletes all but the newest N backups of this
+cluster that --keep has written there. A run that fails deletes nothing.
 
 With --data-dir, backup contacts no node. It merges the directories of stopped nodes into a backup of their cluster,
 and first reports which writes may be lost. See kvnode recover --help.
 
 The backup is read back and verified before it is renamed to FILE. A second backup to the same FILE exits with 2 while
-the first one is running. The cluster records the time of a verified --cluster backup, and kvnode status shows its age.
+the first one is running. The cluster records the time of a verified backup, and kvnode status shows its age.
 
 If FILE is -, the backup goes to standard output, and is validated as it is written. If the exit code is not 0, the
 output is not a valid backup, and kvnode restore rejects it. To verify and record the stored copy, pipe it into
@@ -59,14 +59,16 @@ func newBackupCommand(env environment) *cobra.Command {
 	var o backupOptions
 	command := &cobra.Command{
 		Use:   "backup [ADDRESS] FILE|DIR|-",
-		Short: "Back up a running cluster, one node, or the directories of stopped nodes",
+		Short: "Back up a running cluster, or the directories of stopped nodes",
 		Long:  backupHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("keep") {
 				if err := o.checkKeep(); err != nil {
 					return err
 				}
-				o.cluster = true
+			}
+			if cmd.Flags().Changed("cluster") && !o.cluster {
+				return usagef("--cluster cannot be false, because a backup has the whole cluster; to save one stopped node, pass --data-dir")
 			}
 			if cmd.Flags().Changed(dataDir) {
 				return o.backUpDirectories(cmd, env, args)
@@ -74,17 +76,18 @@ func newBackupCommand(env environment) *cobra.Command {
 			if o.allowMissingShards {
 				return usagef("--%s requires --data-dir", allowMissingShards)
 			}
-			nodes, file, err := parseBackupArgs(settingSource{cmd, env.getenv}, args, o.cluster)
+			nodes, file, err := parseBackupArgs(settingSource{cmd, env.getenv}, args)
 			if err != nil {
 				return err
 			}
-			return o.backUpNodes(cmd, env, nodes, file)
+			return o.backUpCluster(cmd, env, nodes, file)
 		},
 	}
 	command.Flags().BoolVar(&o.asJSON, "json", false, "print JSON")
 	command.Flags().BoolVar(&o.overwrite, "overwrite", false, "replace FILE if it exists")
-	command.Flags().BoolVar(&o.cluster, "cluster", false, "back up all shards as one consistent snapshot")
-	command.Flags().BoolVar(&o.allowStale, "allow-stale", false, "with --cluster: proceed without a quorum, although recent writes may be missing")
+	command.Flags().BoolVar(&o.cluster, "cluster", false, "accepted for existing scripts; every backup has the whole cluster")
+	command.Flags().Lookup("cluster").Hidden = true
+	command.Flags().BoolVar(&o.allowStale, "allow-stale", false, "proceed without a quorum, although recent writes may be missing")
 	command.Flags().IntVar(&o.keep, "keep", 0, "back up the cluster into the directory DIR, and keep the newest `N` backups there")
 	command.Flags().StringArrayVar(&o.dirs, dataDir, nil, "read the data directory `DIR` of a stopped node; repeat the flag for each node")
 	command.Flags().BoolVar(&o.allowMissingShards, allowMissingShards, false, "with --data-dir: proceed although a shard has no complete replica")
@@ -105,31 +108,21 @@ func (o *backupOptions) checkKeep() error {
 	return nil
 }
 
-// backUpNodes backs up the first of the running nodes, or their cluster.
-func (o *backupOptions) backUpNodes(cmd *cobra.Command, env environment, nodes []string, file string) error {
+// backUpCluster backs up the cluster of the running nodes.
+func (o *backupOptions) backUpCluster(cmd *cobra.Command, env environment, nodes []string, file string) error {
 	nc, address, err := clientAndTargetAddress(settingSource{cmd, env.getenv}, nodes[:1])
 	if err != nil {
 		return err
 	}
 	ctx, stop := cancelOnSignal(cmd.Context())
 	defer stop()
-	if !o.cluster {
-		if o.allowStale {
-			return usagef("--allow-stale requires --cluster")
-		}
-		source := func(ctx context.Context, out io.Writer) (*backupFileReport, error) {
-			return fetchBackup(ctx, env, nc, address, out)
-		}
-		_, err := o.save(ctx, env, source, file)
-		return err
-	}
 	request := &snapshotRequest{
 		env:   env,
 		web:   nc.newHTTPClient(new(http.Transport)),
 		nodes: []string{nc.baseURL(address)},
 	}
 	if o.keep > 0 {
-		request.ifStale = "back up to a file with --cluster --allow-stale"
+		request.ifStale = "back up to a file with --allow-stale"
 	} else if !o.allowStale {
 		request.ifStale = "pass --allow-stale"
 	}
@@ -137,13 +130,29 @@ func (o *backupOptions) backUpNodes(cmd *cobra.Command, env environment, nodes [
 		request.nodes = nodes
 		request.reached = true // by parseBackupArgs
 	}
+	// The few writes of a second cluster must not displace a backup of the real one, or pass for a scheduled backup.
+	isNewFile := file != stdioName && o.keep == 0 && !o.overwrite
+	request.fromDisk = isNewFile && !o.cluster && holdsSecondCluster(ctx, nc, address)
 	saved, err := o.save(ctx, env, request.writeBackup, file)
-	if saved != nil && file != stdioName { // the reader of a pipe may yet fail to store it
+	if saved != nil && request.fromDisk {
+		fmt.Fprintf(env.stderr, "this is the second cluster that %s has formed by mistake, so it has none of the real cluster's keys\n", address)
+	} else if saved != nil && file != stdioName { // the reader of a pipe may yet fail to store it
 		if err := reportBackup(ctx, request.web, request.nodes, saved.Header); err != nil {
 			fmt.Fprintf(env.stderr, "warning: the backup is saved, but kvnode status may not show it: %s\n", userFacingErrorText(err))
 		}
 	}
 	return err
+}
+
+// holdsSecondCluster reports whether the node at address has the only shard of a cluster that it has given up. Such a
+// cluster serves no snapshots, but no longer changes, so the node's disk is its backup.
+func holdsSecondCluster(ctx context.Context, nc *nodeClient, address string) bool {
+	status, err := fetchNodeStatus(ctx, nc, address)
+	if err != nil { // the request for a snapshot reports the reason
+		return false
+	}
+	isSecond := slices.ContainsFunc(status.Problems, func(p httpnode.ProblemStatus) bool { return p.Kind == core.ProblemSecondCluster })
+	return isSecond && status.Shards == 1 && status.Shard != ""
 }
 
 // backUpDirectories runs kvnode backup --data-dir.
@@ -189,27 +198,22 @@ func (o *backupOptions) save(ctx context.Context, env environment, source backup
 	return report, errors.Join(err, o.printSummary(env, report, file))
 }
 
-func (o *backupOptions) printSummary(env environment, report *backupFileReport, file string) (err error) {
+func (o *backupOptions) printSummary(env environment, report *backupFileReport, file string) error {
 	messages := env.stdout
 	if file == stdioName {
 		messages = env.stderr
 	}
 	if o.asJSON {
-		err = printJSON(messages, report)
-	} else {
-		_, err = fmt.Fprintln(messages, report.summaryLine())
+		return printJSON(messages, report)
 	}
-	if jsonOnStderr := o.asJSON && file == stdioName; report.Scope == backup.ScopeNode && !jsonOnStderr {
-		fmt.Fprintf(env.stderr, "warning: this is a backup of one node, not of the whole cluster: it has no keys of other shards, "+
-			"and no writes that %s has yet to receive; use --cluster to back up all keys\n", printableText(report.Address))
-	}
+	_, err := fmt.Fprintln(messages, report.summaryLine())
 	return err
 }
 
 // parseBackupArgs returns the nodes to contact and the file to write. If args has only the file, the nodes are the
-// endpoints. There are several only if cluster is set.
-func parseBackupArgs(s settingSource, args []string, cluster bool) (nodes []string, file string, err error) {
-	list, name := s.lookup(endpointsFlag)
+// endpoints.
+func parseBackupArgs(s settingSource, args []string) (nodes []string, file string, err error) {
+	list, _ := s.lookup(endpointsFlag)
 	if len(args) != 1 || list == "" {
 		if err := exactArgs(2, "backup requires a node address (or --endpoints) and a file name")(s.cmd, args); err != nil {
 			return nil, "", err
@@ -222,9 +226,6 @@ func parseBackupArgs(s settingSource, args []string, cluster bool) (nodes []stri
 	}
 	if !strings.Contains(list, ",") {
 		return []string{list}, file, nil
-	}
-	if !cluster {
-		return nil, "", usagef("%s lists several nodes; pass --cluster, or the address of the node to back up", name)
 	}
 	nc, urls, err := endpointURLs(s)
 	if err != nil {
@@ -281,6 +282,17 @@ func createPrivateFile(path string) (*os.File, error) {
 		return nil, err
 	}
 	return os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+}
+
+// makePrivate takes other users' permissions away from w, if it is an empty file, such as a shell creates for >.
+func makePrivate(w io.Writer) {
+	file, ok := w.(*os.File)
+	if !ok {
+		return
+	}
+	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && info.Size() == 0 {
+		_ = file.Chmod(info.Mode() &^ 0o077) // another user may own it, or its file system may have no permissions
+	}
 }
 
 // partialFile is a backup file that is being written.
@@ -344,6 +356,7 @@ func backupToStdout(ctx context.Context, env environment, source backupSource) (
 	if isTerminal(env.stdout) {
 		return nil, usagef("cannot write a binary backup to a terminal; redirect standard output to a file or a pipe")
 	}
+	makePrivate(env.stdout)
 	out := &countingWriter{Writer: env.stdout}
 	sent, err := source(ctx, out)
 	switch {

@@ -17,7 +17,10 @@ import (
 
 // fakeBackupServer starts a server that calls begin and then sends a backup of one key.
 func fakeBackupServer(t *testing.T, begin func()) (address string) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/sequitur/snapshot" {
+			return
+		}
 		begin()
 		b, err := backup.NewWriter(w, backup.Header{Address: "a:1", Time: time.Unix(0, 0).UTC()})
 		if err == nil {
@@ -82,7 +85,7 @@ func TestBackupsOverlap(t *testing.T) {
 				t.Error(say)
 			}
 		}
-		command(t, exitOK, "backup", second, path+"-of-another-shard")
+		command(t, exitOK, "backup", second, path+"-other")
 	})
 	if out, _ := command(t, exitOK, "backup", first, path, "--overwrite"); !strings.HasPrefix(out, path+": 1 key and") {
 		t.Error(out)

@@ -4,6 +4,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -46,7 +47,6 @@ func TestLastBackup(t *testing.T) {
 	address := c.Addresses[0]
 	check := []string{"restore", "-", "--check", "--report-to", address}
 	piped, _ := command(t, exitOK, "backup", "--cluster", address, "-")
-	command(t, exitOK, "backup", address, filepath.Join(t.TempDir(), "node"))
 	pipeInto(t, piped[:len(piped)-1], exitFailed, "truncated", check...)
 	for want, header := range map[string]backup.Header{
 		"one node":        {Time: time.Now()},
@@ -63,7 +63,7 @@ func TestLastBackup(t *testing.T) {
 	c.wantLastBackup(t, writeInput(t, piped))
 
 	newer := filepath.Join(t.TempDir(), "newer")
-	command(t, exitOK, "backup", "--cluster", address, newer)
+	command(t, exitOK, "backup", address, newer)
 	pipeInto(t, piped, exitOK, "its cluster has recorded it", check...)
 	c.wantLastBackup(t, newer)
 
@@ -77,10 +77,18 @@ func TestLastBackup(t *testing.T) {
 func TestRestoreFromPipe(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
-	for _, scope := range []string{"--cluster=true", "--cluster=false"} {
+	for _, ofNode := range []bool{false, true} {
 		c := newClusterIn(t, t.TempDir(), 1)
 		c.write(t, 0, "PUT", keysPath+"k", `{"value":1}`)
-		piped, _ := command(t, exitOK, "backup", scope, c.Addresses[0], "-")
+		piped, _ := command(t, exitOK, "backup", c.Addresses[0], "-")
+		if ofNode {
+			path := writeInput(t, "")
+			err := saveNode(t, c.Addresses[0], path)
+			content, _ := os.ReadFile(path)
+			if piped = string(content); piped == "" {
+				t.Fatal(err)
+			}
+		}
 		checked, _ := command(t, exitOK, "restore", "--check", writeInput(t, piped))
 		id := strings.Split(checked, "\n")[1]
 		c.restoreInto(t, 0)

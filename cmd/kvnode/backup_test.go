@@ -19,7 +19,6 @@ import (
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/httpnode/disk"
-	"github.com/sequitur-kv/sequitur/internal/base/words"
 	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/poll"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
@@ -38,6 +37,37 @@ func commandIn(ctx context.Context, t *testing.T, code int, args ...string) (std
 		t.Errorf("kvnode %s: exit code %d, want %d\n%s%s", strings.Join(args, " "), got, code, stdout, stderr)
 	}
 	return stdout, stderr
+}
+
+// saveNode writes the backup of one node to path, as kvnode backup did before 0.8.0. It returns the node's refusal as an
+// error.
+func saveNode(t *testing.T, address, path string) error {
+	t.Helper()
+	response, body, err := sendRequest(t.Context(), http.DefaultClient, http.MethodGet, "http://"+address+"/sequitur/backup", "", "", 1<<30)
+	if err != nil {
+		return err
+	}
+	if response.StatusCode != http.StatusOK {
+		return rejectionError(address, response.StatusCode, body)
+	}
+	return os.WriteFile(path, body, 0o600)
+}
+
+// TestBackupHasAllShards takes a backup without options.
+func TestBackupHasAllShards(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	c := newCluster(t, 4, "SHARD_COUNT=2")
+	first, second := keysIn(t, c, "k")
+	for _, key := range []string{first, second} {
+		c.write(t, 0, "PUT", keysPath+key, `{"value":1}`)
+	}
+	path := filepath.Join(t.TempDir(), "backup")
+	command(t, exitOK, "backup", c.Addresses[0], path)
+	if saved := savedIn(t, path); saved[first].Value == nil || saved[second].Value == nil {
+		t.Errorf("the backup has %v, want %s and %s", saved, first, second)
+	}
+	command(t, exitUsage, "backup", "--cluster=false", c.Addresses[0], "-")
 }
 
 // savedIn returns the newest entry for each key in the given backups.
@@ -152,16 +182,12 @@ func TestBackup(t *testing.T) {
 	l := c.load(t, "meanwhile", false, 0, 1, 2, 3, 4, 5)
 	first, second := filepath.Join(dir, "first.backup"), filepath.Join(dir, "second.backup")
 	files := []string{first, second}
-	if out, _ := command(t, exitOK, "backup", c.Addresses[0], first); !strings.Contains(out, "shard 1 of cluster") {
-		t.Errorf("backup says %q", out)
-	}
-	if out, _ := command(t, exitOK, "backup", "--json", c.Addresses[4], second); !strings.Contains(out, `"shard-id": "2"`) {
-		t.Errorf("backup says %q", out)
+	if err := errors.Join(saveNode(t, c.Addresses[0], first), saveNode(t, c.Addresses[4], second)); err != nil {
+		t.Fatal(err)
 	}
 	l.end(t)
-	if left, err := filepath.Glob(filepath.Join(dir, "*"+partSuffix)); err != nil || len(left) > 0 {
-		t.Errorf("%v %v", left, err)
-	}
+	described, _ := command(t, exitOK, "restore", "--check", first, second)
+	wantText(t, described, "shard 1 of cluster", "shard 2 of cluster")
 	saved := savedIn(t, files...)
 	for i := range backedUpKeys {
 		if s, ok := saved[fmt.Sprint("key", i)]; !ok || s.Deleted != deletedKey(i) || !s.Deleted && string(s.Value) != fmt.Sprint(i) {
@@ -243,13 +269,9 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 	}
 	command(t, exitOK, "backup", "--overwrite", c.Addresses[0], filepath.Join(dir, "damaged"))
 	sent, say := command(t, exitOK, "backup", c.Addresses[0], "-")
-	live := 0
-	for _, s := range savedIn(t, write("sent", []byte(sent))) {
-		if !s.Deleted {
-			live++
-		}
-	}
-	if want := fmt.Sprintf("standard output: %s keys", words.Grouped(uint64(live))); live == 0 || !strings.HasPrefix(say, want) {
+	checked, _ := command(t, exitOK, "restore", "--check", write("sent", []byte(sent)))
+	summary, _, _ := strings.Cut(strings.TrimPrefix(checked, filepath.Join(dir, "sent")), "\n")
+	if want := "standard output" + summary; len(savedIn(t, filepath.Join(dir, "sent"))) == 0 || !strings.HasPrefix(say, want) {
 		t.Errorf("a backup to the standard output says %q, want %q", say, want)
 	}
 	if sent, say := command(t, exitFailed, "backup", elsewhere.Listener.Addr().String(), "-"); sent != "" || !strings.Contains(say, "use the node's own address") {
@@ -263,9 +285,7 @@ func testBadBackups(t *testing.T, c *cluster, good string) {
 		t.Error(say)
 	}
 	alone := newCluster(t, 1).Addresses[0]
-	if _, say := command(t, exitFailed, "backup", alone, filepath.Join(dir, "new")); !strings.Contains(say, "This node runs in memory") {
-		t.Error(say)
-	}
+	wantText(t, fmt.Sprint(saveNode(t, alone, filepath.Join(dir, "new"))), "This node runs in memory")
 	if _, err := os.Stat(filepath.Join(dir, "new"+partSuffix)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("half a backup is left: %v", err)
 	}
@@ -377,7 +397,7 @@ func TestURLsAndEndpoints(t *testing.T) {
 		{c.Addresses[0], "backup -", exitOK},
 		{several, "backup --cluster -", exitOK},
 		{several, "backup " + c.url(0) + " -", exitOK},
-		{several, "backup -", exitUsage},
+		{several, "backup -", exitOK},
 		{c.url(0), "backup " + c.Addresses[0], exitUsage},
 		{several, "status", exitOK},
 		{several, "status " + down, exitFailed},

@@ -1,16 +1,11 @@
 package main
 
 import (
-	"bufio"
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,6 +28,7 @@ To bring back the deleted keys of one prefix:
   kvnode export all.backup --prefix config/ | kvnode import --skip-existing URL -
 
 A large export is sorted in a temporary file in $TMPDIR. A nonzero exit code means that the export is incomplete.
+kvnode import detects that too, because the first and the last line have a tab before their closing brace.
 
 If a shard has no quorum, export fails. With --consistency available, it warns that acknowledged writes may be missing.
 
@@ -58,7 +54,7 @@ func newExportCommand(env environment) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			exp := exporter{env: env, source: source, selection: selection, omitsExpired: !namesNode(args[0])}
+			exp := exporter{env: env, source: source, selection: selection}
 			if cmd.Flags().Changed("keys") {
 				exp.selection.listed, err = readKeyList(env, keysFile, includeUnknown)
 				if err != nil {
@@ -68,14 +64,15 @@ func newExportCommand(env environment) *cobra.Command {
 			ctx, stop := cancelOnSignal(cmd.Context())
 			defer stop()
 			if !cmd.Flags().Changed("continue") {
-				return exp.run(ctx, env.stdout)
+				makePrivate(env.stdout)
+				return exp.run(ctx, func() (*exportWriter, error) { return newExportWriter(env.stdout), nil })
 			}
-			out, after, err := openExportForResume(file, selection.prefix)
+			out, err := openContinuedExport(file, selection.prefix)
 			if err != nil {
 				return err
 			}
-			exp.selection.after = max(after, selection.after)
-			err = exp.run(ctx, out)
+			exp.selection.after = max(out.lastKey, selection.after)
+			err = exp.run(ctx, out.resume)
 			return errors.Join(err, out.Sync(), out.Close())
 		},
 	}
@@ -116,48 +113,48 @@ func newExportRequest(settings settingSource, env environment, addressOrURL, pre
 
 // exporter holds the inputs of kvnode export.
 type exporter struct {
-	env          environment
-	source       exportSource
-	selection    keySelection
-	omitsExpired bool // the source may be old, and importing an expired line would delete a newer value
+	env       environment
+	source    exportSource
+	selection keySelection
 }
 
-// run writes the selected keys and their values to w, once it has read the whole source. It then prints their number.
-func (exp *exporter) run(ctx context.Context, w io.Writer) error {
+// run reads the whole source, and only then opens the output and writes the selected keys. It prints their number.
+func (exp *exporter) run(ctx context.Context, open func() (*exportWriter, error)) error {
 	env := exp.env
 	limitGarbage(env)
 	s := &entrySorter{limit: sorterMemory}
 	defer s.close()
-	if err := exp.source(ctx, selectingSink{s, &exp.selection}); err != nil {
+	sink := &selectingSink{entrySink: s, selection: &exp.selection}
+	if err := exp.source(ctx, sink); err != nil {
 		return fmt.Errorf("no keys were exported: %w", err)
 	}
+	out, err := open()
+	if err != nil {
+		return err
+	}
 	progress := env
-	terminal := isTerminal(w)
-	if terminal { // a bar would overwrite the keys
+	if out.isTerminal { // a bar would overwrite the keys
 		progress.stderr = io.Discard
 	}
-	out := bufio.NewWriterSize(w, 64<<10)
 	keys := 0
 	expired := 0
-	err := s.writeKeys(ctx, progress, func(e *core.BackupEntry) error {
+	err = s.writeKeys(ctx, progress, func(e *core.BackupEntry) error {
 		entry := httpnode.Entry{Key: e.Key, Value: e.Value}
 		if e.TTL != 0 { // in whole seconds, like a listing, so that repeated imports do not extend it
 			entry.Expires = time.Unix(e.Time.Millis()/1000+int64(e.TTL), 0)
-		}
-		if exp.omitsExpired && hasExpired(&entry) {
-			expired++
-			return nil
+			if e.Time.Millis()+1000*int64(e.TTL) <= sink.sourceTime.UnixMilli() {
+				expired++
+				return nil
+			}
 		}
 		keys++
 		delete(exp.selection.listed, e.Key)
-		line := httpnode.AppendEntry(out.AvailableBuffer(), &entry)
-		if terminal { // a file needs the exact text, because a value's ETag depends on it
-			line = words.EscapeJSONControls(line)
-		}
-		_, err := out.Write(append(line, '\n'))
-		return err
+		return out.add(&entry)
 	})
-	if err = cmp.Or(err, out.Flush()); err != nil {
+	if err == nil {
+		err = out.finish()
+	}
+	if err != nil {
 		return fmt.Errorf("the export is incomplete: %w", err)
 	}
 	exp.selection.warnOfMissingKeys(env.stderr)
@@ -166,77 +163,4 @@ func (exp *exporter) run(ctx context.Context, w io.Writer) error {
 	}
 	_, err = fmt.Fprintf(env.stderr, "%s exported\n", words.Counted(keys, "key"))
 	return err
-}
-
-// openExportForResume opens or creates the file of an export with the given prefix, and returns the last key in it. An
-// incomplete last line is truncated.
-func openExportForResume(path, prefix string) (file *os.File, after string, err error) {
-	if file, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
-		return nil, "", usageError{err}
-	}
-	if after, err = truncateToLastEntry(file, path, prefix); err != nil {
-		_ = file.Close() // nothing was written
-		return nil, "", err
-	}
-	return file, after, nil
-}
-
-// truncateToLastEntry truncates file after its last complete line, seeks to the end, and returns the key of that
-// line.
-func truncateToLastEntry(file *os.File, path, prefix string) (after string, err error) {
-	info, err := file.Stat()
-	if err != nil {
-		return "", err
-	}
-	if !info.Mode().IsRegular() {
-		return "", usagef("cannot continue the export: %s is not a regular file", path)
-	}
-	line, end, err := readLastCompleteLine(file, info.Size())
-	if err != nil {
-		return "", fmt.Errorf("cannot read %s: %w", path, err)
-	}
-	if len(line) > 0 {
-		last, err := httpnode.ReadEntry(line)
-		if err != nil {
-			return "", usagef("%s is not an export file: its last line is invalid: %s", path, userFacingErrorText(err))
-		}
-		after = last.Key
-		if !strings.HasPrefix(after, prefix) {
-			return "", usagef("%s is not an export with prefix %.100q: its last key is %.100q", path, prefix, after)
-		}
-	} else if info.Size() > 0 && !bytes.HasPrefix([]byte(`{"key":`), readFileStart(file)) {
-		return "", usagef("%s is not an export file", path)
-	}
-	if err := file.Truncate(end); err != nil {
-		return "", err
-	}
-	_, err = file.Seek(end, io.SeekStart)
-	return after, err
-}
-
-// readFileStart returns the first bytes of file, so that the caller can check whether it is an export. It reads at most
-// the length of the prefix {"key": with which every exported line begins.
-func readFileStart(file *os.File) []byte {
-	buf := make([]byte, len(`{"key":`))
-	n, _ := file.ReadAt(buf, 0)
-	return buf[:n]
-}
-
-// readLastCompleteLine returns the last complete non-blank line of file, and the offset just after it.
-func readLastCompleteLine(file *os.File, size int64) (line []byte, end int64, err error) {
-	for length := int64(64 << 10); ; length *= 2 {
-		length = min(length, size)
-		buf := make([]byte, length)
-		if _, err := file.ReadAt(buf, size-length); err != nil && !errors.Is(err, io.EOF) {
-			return nil, 0, err
-		}
-		whole := bytes.TrimRight(buf[:bytes.LastIndexByte(buf, '\n')+1], " \t\r\n")
-		before := bytes.LastIndexByte(whole, '\n')
-		if len(whole) > 0 && (before >= 0 || length == size) {
-			return whole[before+1:], size - length + int64(len(whole)+bytes.IndexByte(buf[len(whole):], '\n')) + 1, nil
-		}
-		if length == size {
-			return nil, 0, nil
-		}
-	}
 }

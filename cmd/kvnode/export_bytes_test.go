@@ -34,6 +34,8 @@ func TestLargestFileSurvivesImportAndRestore(t *testing.T) {
 	c.write(t, 0, "DELETE", path, "")
 	command(t, exitOK, "import", c.Addresses[0], writeInput(t, line))
 	wantFile("import")
+	command(t, exitOK, "import", c.Addresses[0], writeInput(t, strings.TrimSuffix(line, "}\n")+`,"expires":"2099-01-01T00:00:00Z"}`))
+	command(t, exitOK, "import", c.Addresses[0], writeInput(t, line))
 
 	saved := filepath.Join(t.TempDir(), "backup")
 	command(t, exitOK, "backup", c.Addresses[0], saved)

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
+	"github.com/sequitur-kv/sequitur/httpnode/backup"
 	"github.com/sequitur-kv/sequitur/internal/base/keylist"
 	"github.com/sequitur-kv/sequitur/internal/base/lines"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
@@ -47,9 +49,18 @@ func (s *keySelection) warnOfMissingKeys(stderr io.Writer) {
 type selectingSink struct {
 	entrySink
 	selection *keySelection
+
+	// sourceTime is when the backup or snapshot was taken, or zero for directories. Keys that expire later are left for
+	// their importer to judge, because this machine's clock may be wrong.
+	sourceTime time.Time
 }
 
-func (s selectingSink) add(e core.BackupEntry) error {
+func (s *selectingSink) begin(header backup.Header) error {
+	s.sourceTime = header.Time
+	return s.entrySink.begin(header)
+}
+
+func (s *selectingSink) add(e core.BackupEntry) error {
 	if e.IsIdempotencyRecord() || !s.selection.has(e.Key) {
 		return nil
 	}

@@ -28,9 +28,14 @@ func writeInput(t *testing.T, text string) string {
 	return path
 }
 
+// withoutMarks removes the marks from the first and the last line of an export.
+func withoutMarks(export string) string {
+	return strings.NewReplacer(firstLineMark+"}\n", "}\n", lastLineMark+"}\n", "}\n").Replace(export)
+}
+
 func wantLines(t *testing.T, got string, lines ...string) {
 	t.Helper()
-	if want := strings.Join(lines, "\n"); strings.TrimSuffix(got, "\n") != want {
+	if want := strings.Join(lines, "\n"); strings.TrimSuffix(withoutMarks(got), "\n") != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }
@@ -54,10 +59,12 @@ func TestExportOfBackups(t *testing.T) {
 		{Key: "a", Value: []byte("2"), Time: 4},
 		{Key: "expired", Value: []byte("1"), Time: 5, TTL: 1},
 	}
-	whole := encodeBackup(t, backup.Header{Scope: backup.ScopeCluster}, entries...)
+	taken := time.Unix(2, 0)
+	whole := encodeBackup(t, backup.Header{Scope: backup.ScopeCluster, Time: taken}, entries...)
 	snapshot := writeInput(t, whole)
-	node := writeInput(t, encodeBackup(t, backup.Header{}, entries...))
-	later := writeInput(t, encodeBackup(t, backup.Header{}, core.BackupEntry{Key: "a", Deleted: true, Time: 6}))
+	node := writeInput(t, encodeBackup(t, backup.Header{Time: taken}, entries...))
+	later := writeInput(t, encodeBackup(t, backup.Header{Time: taken}, core.BackupEntry{Key: "a", Deleted: true, Time: 6}))
+	earlier := writeInput(t, encodeBackup(t, backup.Header{Time: time.Unix(0, 0)}, entries[3]))
 	const b = `{"key":"b\u000a","value":3}`
 	for _, test := range []struct {
 		args           []string
@@ -69,6 +76,7 @@ func TestExportOfBackups(t *testing.T) {
 		{[]string{node, "--after", "a"}, exitOK, b, "1 key exported"},
 		{[]string{node, "--after", "a", "--continue", writeInput(t, "")}, exitOK, "", "1 key exported"},
 		{[]string{node, "--end", "b\n"}, exitOK, `{"key":"a","value":1}`, "1 key exported"},
+		{[]string{earlier}, exitOK, `{"key":"expired","value":1,"expires":"1970-01-01T00:00:01.000Z"}`, "1 key exported"},
 		{[]string{later, node}, exitOK, b, ""},
 		{[]string{node, "--keys", writeInput(t, "\ufeff\"b\\n\"\r\n\r\nc\r\nunknown \"a\"")}, exitOK, b, `1 listed key; first: "c"`},
 		{[]string{node, "--keys", writeInput(t, "")}, exitOK, "", "0 keys exported"},
@@ -110,7 +118,7 @@ func TestExportOfCorruptDirectory(t *testing.T) {
 	wantText(t, stderr, dirs[0]+" is corrupt")
 }
 
-// TestUndoDeletion brings one prefix back from a backup, while a node is down.
+// TestUndoDeletion brings one prefix back from a backup, while a node is down. A released lease must not return.
 func TestUndoDeletion(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
@@ -118,6 +126,7 @@ func TestUndoDeletion(t *testing.T) {
 	write := func(method, key, body string) { c.write(t, 0, method, keysPath+key+"?quorum=true", body) }
 	write("POST", "a/counter", `{"add":5}`)
 	write("POST", "a/set", `{"insert":["x"]}`)
+	write("POST", "a/lease", `{"lease":"ada","ttl":3600}`)
 	write("PUT", "a/ttl", `{"value":"<1>","ttl":3600}`)
 	for _, key := range []string{"a/changed", "a/same", "other", "revoked"} {
 		write("PUT", key, `{"value":1}`)
@@ -128,7 +137,7 @@ func TestUndoDeletion(t *testing.T) {
 	if got, _ := command(t, exitOK, "export", saved); got != all {
 		t.Errorf("the backup has\n%sbut the cluster has\n%s", got, all)
 	}
-	for _, key := range []string{"a/counter", "a/set", "a/ttl", "revoked"} {
+	for _, key := range []string{"a/counter", "a/lease", "a/set", "a/ttl", "revoked"} {
 		write("DELETE", key, "")
 	}
 	write("PUT", "a/changed", `{"value":2}`)
@@ -141,11 +150,11 @@ func TestUndoDeletion(t *testing.T) {
 		return stdout
 	}
 	wantLines(t, importWith("--dry-run"),
-		`create "a/counter"`, `create "a/set"`, `create "a/ttl"`, `delete "other"`, `overwrite "a/changed"`,
-		input+": 3 to create, 1 to overwrite, 1 to delete, 1 to leave alone; nothing was written")
-	wantText(t, importWith("--dry-run", "--skip-existing"), "3 to create, 0 to overwrite, 0 to delete, 3 to leave alone")
+		`create "a/counter"`, `create "a/set"`, `create "a/ttl"`, `overwrite "a/changed"`,
+		input+": 3 to create, 1 to overwrite, 0 to delete, 3 to leave alone; nothing was written")
+	wantText(t, importWith("--dry-run", "--skip-existing"), "3 to create, 0 to overwrite, 0 to delete, 4 to leave alone")
 	began := time.Now()
-	wantText(t, importWith("--skip-existing"), "3 lines imported", "3 lines left out")
+	wantText(t, importWith("--skip-existing"), "3 lines imported", "3 lines left out", "1 lease left out")
 	took := time.Since(began)
 
 	expiryIn := func(source string) time.Time {

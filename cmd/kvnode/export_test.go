@@ -110,7 +110,7 @@ func TestExportAndImport(t *testing.T) {
 				})
 			}
 			code, stdout, stderr = execute(ctx, nil, "export", c.Addresses[2], "--prefix", name)
-			if code != exitOK || stdout != sorted(text) || stderr != "2,005 keys exported\n" {
+			if code != exitOK || withoutMarks(stdout) != sorted(text) || stderr != "2,005 keys exported\n" {
 				t.Errorf("%d %s, the export is not what was imported: %d bytes of %d", code, stderr, len(stdout), len(text))
 			}
 		})
@@ -146,8 +146,8 @@ func testContinuedExport(t *testing.T, c *cluster) {
 	}
 }
 
-// testExpiringLines imports keys that expire. Each keeps its expiry time. An expired line deletes its key, including
-// an existing one, unless a later line writes the key again.
+// testExpiringLines imports keys that expire. Each keeps its expiry time. An expired line cancels the earlier lines of
+// its key, but does not delete a key that the import has not written.
 func testExpiringLines(t *testing.T, c *cluster) {
 	const past = `,"expires":"2026-01-31T12:00:00Z"}` + "\n"
 	at := time.Now().Add(time.Hour)
@@ -156,13 +156,13 @@ func testExpiringLines(t *testing.T, c *cluster) {
 		fmt.Sprintf(`{"key":"late-2","value":2,"expires":%q}`, at.Format(time.RFC3339Nano)) + "\n" +
 		`{"key":"late-3","value":"old"}` + "\n" + `{"key":"late-3","value":"new"` + past +
 		`{"key":"late-4","value":"old"` + past + `{"key":"late-4","value":"new"}` + "\n" +
-		`{"key":"late-5","value":5` + past
+		`{"key":"late-5","value":5` + past + `{"key":"late-5","value":6` + past
 	code, stdout, stderr := execute(context.Background(), nil, "import", c.url(0), file(t, "late", text))
-	if code != exitOK || !strings.Contains(stdout, ": 4 lines had expired, so their keys were deleted\n") || !strings.Contains(stdout, ": 3 lines imported\n") {
+	if code != exitOK || !strings.Contains(stdout, ": 1 line had expired, so its key was deleted\n") || !strings.Contains(stdout, ": 3 lines imported\n") {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
 	c.until(t, 0, "/key-value-store-keys?prefix=late", func(a api.Response) bool { // wait for replication
-		return reflect.DeepEqual(a.Members["keys"], []any{"late-2", "late-4"})
+		return reflect.DeepEqual(a.Members["keys"], []any{"late-2", "late-4", "late-5"})
 	})
 	_, stdout, _ = execute(context.Background(), nil, "export", c.url(0), "--prefix", "late")
 	first, second, _ := strings.Cut(stdout, "\n")
@@ -170,9 +170,7 @@ func testExpiringLines(t *testing.T, c *cluster) {
 	if err != nil || e.Key != "late-2" || !e.Expires.Equal(at.Truncate(time.Second)) {
 		t.Errorf("%s is to expire at %v: %v", first, at, err)
 	}
-	if second != `{"key":"late-4","value":"new"}`+"\n" {
-		t.Errorf("the key of a later line is %s", second)
-	}
+	wantLines(t, second, `{"key":"late-4","value":"new"}`, `{"key":"late-5","value":"before"}`)
 	// An expired line counts as valid, so the import does not give up on this file.
 	path := file(t, "past", `{"key":"late-1","value":1`+past+strings.Repeat("{}\n", 1100)+`{"key":"late-6","value":6}`)
 	code, stdout, stderr = execute(context.Background(), nil, "import", c.url(0), path)

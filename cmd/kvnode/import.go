@@ -50,10 +50,12 @@ func newImportCommand(env environment) *cobra.Command {
 the cluster. A JSON array of such objects also works. URL can be any node. Existing keys are overwritten, and if
 several lines have the same key, the last one wins.
 
-With "ttl":60 a key expires after that many seconds, and with "expires" at the given time. If that time has passed, the
-key is deleted. A time without a zone, as MySQL prints it, requires --time-zone. Invalid lines are reported with their
-line numbers and skipped; the exit code is then 1. import warns of an unknown field that looks like an expiry, and of a
-"ttl" that looks like a Unix time.
+With "ttl":60 a key expires after that many seconds, and with "expires" at the given time. If that time has passed by
+the cluster's clock, the line is left out, and cancels the earlier lines of its key. A time without a zone, as MySQL
+prints it, requires --time-zone. Leases are left out too, since their fencing tokens would become valid again.
+
+Invalid lines, such as those with unknown fields, are reported with their line numbers and skipped; the exit code is
+then 1. It is also 1 if the input is empty, or is an export that lacks its last line.
 
 Each line is written as by kvnode put, so the import stops if there is no quorum. With --consistency available it needs
 none, but stops at a write whose outcome is unknown.
@@ -152,13 +154,14 @@ type importer struct {
 
 	seed     maphash.Seed
 	sessions [importWorkers]context.Context // the session of each worker, so that the last line for a key wins
-	reached  bool                           // the node has responded
+	written  [importWorkers]map[uint64]bool // the hashes of the keys that each worker has written
 
 	isBackup bool // the input is a backup instead of JSON
 	objects  jsonObjectSplitter
-	expiries expiryChecker
+	exports  exportCounter
 	batches  [importWorkers][]importEntry // the entries of the current batch, indexed by worker
 
+	items    uint64 // objects and runs of other text
 	line     uint64 // number of the last line read
 	done     uint64 // all lines up to this one have been imported or skipped
 	skipped  uint64 // lines that could not be imported
@@ -171,8 +174,10 @@ type importer struct {
 
 // importEntry is a parsed input line.
 type importEntry struct {
-	line uint64
 	httpnode.Entry
+	line       uint64
+	hash       uint64 // of the key
+	isRepeated bool   // an earlier line has written the key
 }
 
 func (imp *importer) run(ctx context.Context, file io.Reader) error {
@@ -184,6 +189,7 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	defer stopWriting(nil)
 	for worker := range imp.sessions {
 		imp.sessions[worker] = client.WithSession(writing)
+		imp.written[worker] = map[uint64]bool{}
 	}
 	imp.effects = map[importEffect]uint64{}
 	imp.seed = maphash.MakeSeed()
@@ -209,11 +215,17 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	if err := text.Err(); err != nil {
 		return imp.errorWithResumeLine(ctx, fmt.Errorf("%s cannot be read: %w", imp.name, err))
 	}
+	if imp.items == 0 && !imp.objects.hadArray {
+		return fmt.Errorf("%s is empty, so nothing was imported; if it is an export, that has failed or has selected no keys", imp.name)
+	}
 	if imp.fromLine > imp.line+1 {
 		return usagef("--from-line is %d, but %s ends with line %s", imp.fromLine, imp.name, words.Grouped(imp.line))
 	}
 	imp.mode.printSummary(imp.stdout, imp.name, imp.effects)
 	switch {
+	case imp.exports.open > 0:
+		return fmt.Errorf("%s is an incomplete export: it ends with line %s, which is not marked as the last; repeat the export and the import. "+
+			`If you have removed lines on purpose, also remove the marks, with tr -d '\t'`, imp.name, words.Grouped(imp.line))
 	case imp.skipped > 0 && len(imp.effects) == 0:
 		return fmt.Errorf("no line of %s could be imported; %s", imp.name, imp.explainWhyNoLineWasImported())
 	case imp.skipped > 0:
@@ -302,34 +314,31 @@ func (imp *importer) reportUnterminatedInput() {
 // assignToWorker parses one JSON object of the input and assigns it to an import worker. All objects with the same key
 // go to the same worker.
 func (imp *importer) assignToWorker(item inputItem) {
+	imp.items++
+	imp.exports.add(item.text)
 	line := item.began
+	read, err := httpnode.ReadEntryInZone(item.text, imp.zone)
+	hash := maphash.String(imp.seed, read.Key)
+	worker := hash % importWorkers
+	if line < imp.fromLine {
+		imp.written[worker][hash] = true
+	}
+	unixTime, isUnixTime := unixTimeIn(read.TTL)
 	switch {
 	case item.ended < imp.fromLine:
-		return
 	case item.tooLong:
 		imp.skipLines(line, item.ended, fmt.Sprintf("the line or object is longer than %d MiB; put each object on its own line", lines.MaxLength>>20))
-		return
-	}
-	read, err := httpnode.ReadEntryInZone(item.text, imp.zone)
-	if err != nil {
+	case err != nil:
 		imp.skipInvalidItem(item, err)
-		return
-	}
-	if line < imp.fromLine {
+	case line < imp.fromLine:
 		if item.ended > imp.fromLine { // a resumed import may begin on the last line of an imported object
 			imp.skipLines(line, item.ended, "--from-line is in the middle of this object")
 		}
-		return
+	case isUnixTime && read.Expires.IsZero():
+		imp.skipLines(line, item.ended, "the time to live looks like the Unix time "+unixTime.Format(time.RFC3339)+`; give the time in the field "expires"`)
+	default:
+		imp.batches[worker] = append(imp.batches[worker], importEntry{Entry: read, line: line, hash: hash})
 	}
-	if max(time.Until(read.Expires), read.TTL) > httpnode.MaxTTL {
-		imp.skipLine(line, fmt.Sprintf("the key expires more than %.0f years from now", httpnode.MaxTTL.Hours()/24/365))
-		return
-	}
-	for _, warning := range imp.expiries.check(item.text, read) {
-		fmt.Fprintf(imp.stderr, "warning: %s: line %d: %s; further lines with this field are not reported\n", imp.name, line, warning)
-	}
-	worker := maphash.String(imp.seed, read.Key) % importWorkers
-	imp.batches[worker] = append(imp.batches[worker], importEntry{line: line, Entry: read})
 }
 
 // skipInvalidItem reports an item that is not a valid entry, and whether it may contain other entries.
@@ -368,11 +377,10 @@ func (imp *importer) skipLines(first, last uint64, reason string) {
 // rejects are skipped. cancel cancels ctx, from which the sessions are derived.
 func (imp *importer) sendBatch(ctx context.Context, cancel context.CancelCauseFunc) error {
 	hasEntries := slices.ContainsFunc(imp.batches[:], func(batch []importEntry) bool { return len(batch) > 0 })
-	if hasEntries && !imp.reached {
-		if err := imp.writer.checkReachable(ctx); err != nil {
+	if hasEntries && imp.writer.clock.readAt.IsZero() {
+		if err := imp.writer.readClock(ctx); err != nil {
 			return err
 		}
-		imp.reached = true
 	}
 	var sending sync.WaitGroup
 	var counting sync.Mutex
@@ -382,10 +390,14 @@ func (imp *importer) sendBatch(ctx context.Context, cancel context.CancelCauseFu
 			for _, e := range imp.batches[worker] {
 				var effect importEffect
 				var err error
-				imp.window.run(len(e.Value), func() { effect, err = imp.writer.write(imp.sessions[worker], e.Entry, imp.mode) })
+				e.isRepeated = imp.written[worker][e.hash]
+				imp.window.run(len(e.Value), func() { effect, err = imp.writer.write(imp.sessions[worker], e, imp.mode) })
 				if err != nil && !errors.As(err, new(invalidRequestError)) {
 					cancel(err) // only the first error is kept as the cause
 					return
+				}
+				if effect == effectCreate || effect == effectOverwrite {
+					imp.written[worker][e.hash] = true
 				}
 				counting.Lock()
 				if err != nil {
@@ -394,7 +406,10 @@ func (imp *importer) sendBatch(ctx context.Context, cancel context.CancelCauseFu
 				} else {
 					imp.effects[effect]++
 				}
-				if imp.mode.dryRun && effect != effectNone {
+				if effect == effectLease && imp.effects[effect] <= maxReportedLines {
+					fmt.Fprintf(imp.stderr, "%s: line %d: %.100q is a lease, and is left out\n", imp.name, e.line, e.Key)
+				}
+				if imp.mode.dryRun && effect != effectNone && effect != effectLease {
 					preview = append(preview, fmt.Sprintf("%s %q\n", effect, e.Key))
 				}
 				counting.Unlock()

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client"
-	"github.com/sequitur-kv/sequitur/httpnode"
 )
 
 const importUploadRate = 10 << 10 // bytes per second; the time to send a value at this rate is added to --timeout
@@ -21,6 +20,7 @@ type importClient struct {
 	web     *http.Client
 	url     string
 	timeout time.Duration
+	clock   clusterClock
 }
 
 // newImportClient returns a client for the cluster of the node at url.
@@ -37,24 +37,31 @@ func newImportClient(web *http.Client, url string, consistency client.Consistenc
 	return &importClient{store: store, web: web, url: url, timeout: timeout}, nil
 }
 
-// checkReachable returns an error if nothing responds at the URL. The client would retry a wrong URL until it times out.
-func (w *importClient) checkReachable(ctx context.Context) error {
+// readClock sets w.clock. It fails at once if nothing responds at the URL, which the client would retry until it times
+// out. It must not run concurrently with write.
+func (w *importClient) readClock(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, w.timeout)
 	defer cancel()
-	if _, _, err := sendRequest(ctx, w.web, http.MethodGet, w.url+"/healthz", "", "", 1<<20); err != nil {
+	response, body, err := sendRequest(ctx, w.web, http.MethodGet, w.url+"/sequitur/nodes", "", "", 16<<20)
+	if err != nil {
 		return fmt.Errorf("%s %w", w.url, err)
 	}
+	clock, ok := newClusterClock(response.Header)
+	if !ok {
+		return fmt.Errorf("cannot read the cluster's time: %w", rejectionError(w.url, response.StatusCode, body))
+	}
+	w.clock = clock
 	return nil
 }
 
 // write imports or previews an entry in the session of ctx.
 //
 // The error is an invalidRequestError if the cluster rejects only this entry.
-func (w *importClient) write(ctx context.Context, e httpnode.Entry, mode importMode) (importEffect, error) {
+func (w *importClient) write(ctx context.Context, e importEntry, mode importMode) (importEffect, error) {
 	upload := time.Duration(len(e.Value)) * time.Second / importUploadRate
 	ctx, cancel := context.WithTimeout(ctx, w.timeout+upload)
 	defer cancel()
-	effect, err := mode.apply(ctx, w.store, &e)
+	effect, err := w.apply(ctx, &e, mode)
 	if err != nil {
 		return effectNone, w.explain(err)
 	}

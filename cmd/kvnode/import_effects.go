@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -25,56 +26,85 @@ type importEffect string
 const (
 	effectCreate    importEffect = "create"
 	effectOverwrite importEffect = "overwrite" // outside a preview, the key need not have existed
-	effectDelete    importEffect = "delete"    // the line has expired
+	effectDelete    importEffect = "delete"    // the line has expired, and replaces an earlier one
+	effectLease     importEffect = "lease"     // the line is left out, because it is a lease
 	effectNone      importEffect = "none"
 )
 
-func hasExpired(e *httpnode.Entry) bool { return !e.Expires.IsZero() && time.Until(e.Expires) <= 0 }
+const (
+	maxExpiryWrites = 3                      // of one entry, to preserve the second in which it expires
+	clockTolerance  = 250 * time.Millisecond // by which the time that a node reports may be ahead
+)
 
 // apply imports or previews an entry.
-func (m importMode) apply(ctx context.Context, store *client.Store, e *httpnode.Entry) (importEffect, error) {
+func (w *importClient) apply(ctx context.Context, e *importEntry, mode importMode) (importEffect, error) {
+	now := w.clock.now()
+	hasExpired := !e.Expires.IsZero() && !e.Expires.After(now)
 	switch {
-	case m.skipExisting && hasExpired(e):
+	case e.TTL > httpnode.MaxTTL || e.Expires.Sub(now) > httpnode.MaxTTL:
+		return effectNone, invalidRequestError{fmt.Errorf("the key expires more than %.0f years from now", httpnode.MaxTTL.Hours()/24/365)}
+	case hasExpired && (mode.skipExisting || !e.isRepeated):
 		return effectNone, nil
-	case m.dryRun:
-		return m.preview(ctx, store, e)
-	}
-	entry := client.Entry{Key: e.Key, Value: e.Value, Expires: e.Expires}
-	if m.skipExisting {
-		return createEntry(ctx, store, entry, e.TTL)
-	}
-	// An expired entry deletes its key, because an earlier line or the cluster may hold a value that it has replaced.
-	stored, err := store.PutEntry(ctx, entry, optionIf(e.TTL > 0, client.TTL(e.TTL)))
-	if !stored {
+	case hasExpired && mode.dryRun:
+		return effectDelete, nil
+	case hasExpired:
+		_, err := w.store.Delete(ctx, e.Key)
 		return effectDelete, err
+	case isLease(e.Value, now):
+		return effectLease, nil
+	case mode.dryRun:
+		return w.preview(ctx, &e.Entry, mode)
+	case mode.skipExisting:
+		return w.create(ctx, &e.Entry)
+	case !e.Expires.IsZero():
+		return effectOverwrite, w.putExpiring(ctx, &e.Entry)
 	}
-	return effectOverwrite, err
+	return effectOverwrite, w.store.Put(ctx, e.Key, json.RawMessage(e.Value), optionIf(e.TTL > 0, client.TTL(e.TTL)))
 }
 
-// createEntry writes an entry unless its key exists.
-func createEntry(ctx context.Context, store *client.Store, entry client.Entry, ttl time.Duration) (importEffect, error) {
-	if !entry.Expires.IsZero() {
-		ttl = max(time.Until(entry.Expires.Truncate(time.Second)), time.Second)
+// putExpiring writes an entry with an expiry time. The node counts whole seconds from the arrival of a write, so it can
+// take another one to hit that second, which keeps repeated imports from extending the key's life.
+func (w *importClient) putExpiring(ctx context.Context, e *httpnode.Entry) error {
+	want := e.Expires.Truncate(time.Second)
+	var correction time.Duration
+	for attempt := range maxExpiryWrites {
+		ttl := client.TTL(max(want.Sub(w.clock.now())+correction, time.Second))
+		results, err := w.store.Write(ctx, client.Put(e.Key, json.RawMessage(e.Value), ttl))
+		if attempt > 0 && errors.Is(err, client.Unavailable) { // only the correction has failed
+			return nil
+		}
+		offset := want.Sub(results[e.Key].Expires.Truncate(time.Second))
+		if err != nil || offset.Abs() != time.Second {
+			return err
+		}
+		correction += offset
 	}
-	err := store.Put(ctx, entry.Key, entry.Value, client.IfAbsent(), optionIf(ttl > 0, client.TTL(ttl)))
+	return nil
+}
+
+// create writes an entry unless its key exists.
+func (w *importClient) create(ctx context.Context, e *httpnode.Entry) (importEffect, error) {
+	ttl := e.TTL
+	if !e.Expires.IsZero() {
+		ttl = max(e.Expires.Truncate(time.Second).Sub(w.clock.now())+clockTolerance, time.Second)
+	}
+	err := w.store.Put(ctx, e.Key, json.RawMessage(e.Value), client.IfAbsent(), optionIf(ttl > 0, client.TTL(ttl)))
 	if errors.Is(err, client.NotMet) {
 		return effectNone, nil
 	}
 	return effectCreate, err
 }
 
-func (m importMode) preview(ctx context.Context, store *client.Store, e *httpnode.Entry) (importEffect, error) {
-	current, exists, err := store.GetEntry(ctx, e.Key)
+func (w *importClient) preview(ctx context.Context, e *httpnode.Entry, mode importMode) (importEffect, error) {
+	current, exists, err := w.store.GetEntry(ctx, e.Key)
 	isEqual := bytes.Equal(current.Value, e.Value) && e.TTL == 0 && current.Expires.Unix() == e.Expires.Unix()
 	switch {
 	case err != nil:
 		return effectNone, err
-	case !exists && !hasExpired(e):
+	case !exists:
 		return effectCreate, nil
-	case !exists, m.skipExisting, isEqual:
+	case mode.skipExisting, isEqual:
 		return effectNone, nil
-	case hasExpired(e):
-		return effectDelete, nil
 	}
 	return effectOverwrite, nil
 }
@@ -83,7 +113,7 @@ func (m importMode) preview(ctx context.Context, store *client.Store, e *httpnod
 func (m importMode) printSummary(w io.Writer, name string, lines map[importEffect]uint64) {
 	if m.dryRun {
 		fmt.Fprintf(w, "%s: %d to create, %d to overwrite, %d to delete, %d to leave alone; nothing was written\n",
-			name, lines[effectCreate], lines[effectOverwrite], lines[effectDelete], lines[effectNone])
+			name, lines[effectCreate], lines[effectOverwrite], lines[effectDelete], lines[effectNone]+lines[effectLease])
 		return
 	}
 	fmt.Fprintf(w, "%s: %s imported\n", name, words.Counted(lines[effectCreate]+lines[effectOverwrite], "line"))
@@ -93,5 +123,8 @@ func (m importMode) printSummary(w io.Writer, name string, lines map[importEffec
 	}
 	if n := lines[effectNone]; n > 0 {
 		fmt.Fprintf(w, "%s: %s left out, because the key exists or the line has expired\n", name, words.Counted(n, "line"))
+	}
+	if n := lines[effectLease]; n > 0 {
+		fmt.Fprintf(w, "%s: %s left out, because an old fencing token must not become valid again\n", name, words.Counted(n, "lease"))
 	}
 }

@@ -4,51 +4,71 @@ package main
 
 import (
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
-func TestImportWarnsOfExpiryFields(t *testing.T) {
+func TestImportRejectsUnknownFields(t *testing.T) {
 	t.Parallel()
-	const ignored, unixTime = " is ignored, so the key never expires", " looks like the Unix time 2023-11-14T22:13:20Z"
+	const unixTime = "the time to live looks like the Unix time 2023-11-14T22:13:20Z"
 	for fields, want := range map[string]string{
-		`"expire_date":"2023-11-14T22:13:20Z"`:  `"expire_date":"2023-11-14T22:13:20Z"` + ignored,
-		`"EXPIRY_TIME":1700000000000`:           `"EXPIRY_TIME":1700000000000` + ignored,
-		`"exp":1700000000`:                      `"exp":1700000000` + ignored,
-		`"sessionTTL":60`:                       `"sessionTTL":60` + ignored,
-		`"Max-Age":60`:                          `"Max-Age":60` + ignored,
-		`"validUntil":"tomorrow"`:               `"validUntil":"tomorrow"` + ignored,
-		`"meta":{"expiration":1700000000}`:      `"meta.expiration":1700000000` + ignored,
-		`"ttl":1700000000,"created":1700000000`: `"ttl":1700000000` + unixTime,
-		`"pttl":1700000000000`:                  `"pttl":1700000000000` + unixTime,
-		`"expiresIn":"1700000000"`:              `"expiresIn":`,
+		`"tll":60`:                             `unknown field "tll"`,
+		`"expire_date":"2023-11-14T22:13:20Z"`: `unknown field "expire_date"`,
+		`"ttl":60,"base64":true,"meta":null`:   `unknown field "base64", "meta"`,
+		`"ttl":1700000000`:                     unixTime,
+		`"pttl":1700000000000`:                 unixTime,
 
 		`"ttl":31536000`:                        "",
 		`"ttl":3153600000`:                      "", // a century
 		`"ttl":-1,"expires":"infinity"`:         "",
-		`"exptime":60`:                          `"exptime":60` + ignored,
-		`"timeout":0`:                           "",
-		`"expire_date":null`:                    "",
+		`"tag":"a","revision":"1"`:              "",
 		`"ttl":1700000000,"expires":4000000000`: "",
-		`"settled":1,"export":1,"index":1`:      "",
 	} {
-		line := `{"key":"a","value":{"expires":1},` + fields + "}\n"
-		code, _, stderr := importToMock(t, `{"key":"b","value":1}`+"\n"+line+line, 1)
-		warnsOnce := strings.Count(stderr, "\n") == 1 && strings.Contains(stderr, ": line 2: "+want) && strings.Contains(stderr, "rename the field")
-		if code != exitOK || want == "" && stderr != "" || want != "" && !warnsOnce {
-			t.Errorf("%s: exit code %d, %q; want %q", fields, code, stderr, want)
+		code, keys, stderr := importToMock(t, `{"key":"b","value":1}`+"\n"+`{"key":"a","value":{"tll":1},`+fields+"}", 1)
+		isImported := code == exitOK && len(strings.Fields(keys)) == 2 && stderr == ""
+		isRejected := code == exitFailed && keys == "b" && strings.Contains(stderr, ": line 2: "+want)
+		if want == "" && !isImported || want != "" && !isRejected {
+			t.Errorf("%s: exit code %d, keys %q, %q; want %q", fields, code, keys, stderr, want)
 		}
 	}
 }
 
-func TestImportLimitsExpiryWarnings(t *testing.T) {
+// TestImportUsesClusterTime imports into a server whose cluster is hours ahead of this machine or behind it.
+func TestImportUsesClusterTime(t *testing.T) {
 	t.Parallel()
-	var input strings.Builder
-	for i := range 2 * maxExpiryWarnings {
-		fmt.Fprintf(&input, `{"key":"a","value":1,"expiry_%d":1}`+"\n", i)
-	}
-	if _, _, stderr := importToMock(t, input.String(), 1); strings.Count(stderr, "\n") != maxExpiryWarnings {
-		t.Errorf("want %d warnings, got:\n%s", maxExpiryWarnings, stderr)
+	for _, skew := range []time.Duration{-8 * time.Hour, 8 * time.Hour} {
+		for _, knowsTime := range []bool{true, false} {
+			for _, flag := range []string{"--skip-existing=false", "--skip-existing"} {
+				now := time.Now().Add(skew).Truncate(time.Second)
+				writes := make(chan string, 10)
+				server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					if knowsTime { // the node's own clock does not matter
+						w.Header().Set("Sequitur-Time", fmt.Sprint(now.UnixMilli()))
+					} else {
+						w.Header().Set("Sequitur-Time", "unknown")
+						w.Header().Set("Date", now.UTC().Format(http.TimeFormat))
+					}
+					if body, _ := io.ReadAll(r.Body); r.Method != http.MethodGet {
+						writes <- string(body)
+					}
+					fmt.Fprint(w, `{"committed":true,"results":[{}]}`)
+				}))
+				input := fmt.Sprintf(`{"key":"live","value":1,"expires":%d} {"key":"dead","value":1,"expires":%d}`, now.Unix()+3600, now.Unix()-60)
+				command(t, exitOK, "import", server.URL, writeInput(t, input), flag)
+				server.Close()
+				if len(writes) != 1 {
+					t.Fatalf("skew %v, %s: %d writes, want 1", skew, flag, len(writes))
+				}
+				if body := <-writes; !regexp.MustCompile(`"ttl":(359\d|360[01])\b`).MatchString(body) {
+					t.Errorf("skew %v, %s: wrote %s, want a time to live of an hour", skew, flag, body)
+				}
+			}
+		}
 	}
 }
 

@@ -15,8 +15,9 @@ import (
 // is also inferred from indentation. An object that may be nested in it stays part of it, because importing that object
 // could overwrite an unrelated key.
 type jsonObjectSplitter struct {
-	emit   func(inputItem)
-	arrays int // open arrays around the items
+	emit     func(inputItem)
+	arrays   int  // open arrays around the items
+	hadArray bool // an array has been opened, so the input is not empty
 	openItem
 }
 
@@ -117,6 +118,7 @@ func (o *jsonObjectSplitter) skipSeparator(c byte) bool {
 	switch {
 	case c == '[':
 		o.arrays++
+		o.hadArray = true
 	case c == ']' && o.arrays > 0:
 		o.arrays--
 	default:

@@ -35,7 +35,7 @@ func importToMock(t *testing.T, text string, from int, statuses ...int) (code in
 			return
 		}
 		written = append(written, path.Base(r.URL.Path))
-		fmt.Fprint(w, "{}")
+		fmt.Fprint(w, `{"committed":true,"results":[{}]}`)
 	}))
 	code, _, stderr = execute(t.Context(), nil, "import", server.URL, file(t, "input", text), "--from-line", fmt.Sprint(from))
 	server.Close()
@@ -99,9 +99,9 @@ func TestImportIgnoresNestedEntries(t *testing.T) {
 
 func TestImportTimeZone(t *testing.T) {
 	t.Parallel()
-	// The key has expired in zones east of UTC, and is deleted.
+	// The key has expired in zones east of UTC, and is left out.
 	input := file(t, "input", `{"key":"a","value":1,"expires":"`+time.Now().UTC().Format(time.DateTime)+`"}`)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") }))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"committed":true,"results":[{}]}`) }))
 	defer server.Close()
 	for _, test := range []struct {
 		zone string
@@ -110,7 +110,7 @@ func TestImportTimeZone(t *testing.T) {
 	}{
 		{"", exitFailed, "the time has no zone, such as Z or +01:00; " + timeZoneHint},
 		{"-01:00", exitOK, "1 line imported"},
-		{"+01:00", exitOK, "1 line had expired"},
+		{"+01:00", exitOK, "1 line left out"},
 		{"CST", exitUsage, `--time-zone is "CST"`},
 		{"No/Where", exitUsage, `--time-zone is "No/Where"`},
 	} {

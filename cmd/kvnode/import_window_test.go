@@ -26,6 +26,7 @@ type distantNode struct {
 func (n *distantNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	response := &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader("{}"))}
 	if r.Method == http.MethodGet { // the client's discovery and health checks
+		response.Header = http.Header{"Sequitur-Time": {fmt.Sprint(time.Now().UnixMilli())}}
 		return response, nil
 	}
 	n.mu.Lock()

@@ -291,12 +291,12 @@ func TestRecoverVolumeSnapshots(t *testing.T) {
 func TestRecoverAtNewAddresses(t *testing.T) {
 	tier.Slow(t)
 	d := newDisaster(t, 4, "SHARD_COUNT=2")
-	_, warning := command(t, exitOK, "backup", d.Addresses[0], "-")
-	wantText(t, warning, "not of the whole cluster")
 	ofNode, ofCluster := filepath.Join(t.TempDir(), "node"), filepath.Join(t.TempDir(), "cluster")
-	command(t, exitOK, "backup", d.Addresses[0], ofNode)
-	command(t, exitOK, "backup", "--cluster", d.Addresses[0], ofCluster)
-	_, warning = command(t, exitOK, "restore", "--data-dir", t.TempDir(), ofNode)
+	if err := saveNode(t, d.Addresses[0], ofNode); err != nil {
+		t.Fatal(err)
+	}
+	command(t, exitOK, "backup", d.Addresses[0], ofCluster)
+	_, warning := command(t, exitOK, "restore", "--data-dir", t.TempDir(), ofNode)
 	wantText(t, warning, "this restore has only the keys of shard ")
 	_, warning = command(t, exitUsage, "restore", "--data-dir", t.TempDir(), ofNode, ofCluster)
 	wantText(t, warning, "would not be consistent")

@@ -93,8 +93,8 @@ func drillVolumeMissing(t *testing.T, d *drill) {
 	if missing == 0 || missing == 30 {
 		t.Fatalf("%d of 30 keys are missing, want those of one shard", missing)
 	}
-	command(t, exitFailed, "backup", d.Addresses[0], filepath.Join(d.dir, "node.backup"))
-	command(t, exitFailed, "backup", "--cluster", d.Addresses[other], filepath.Join(d.dir, "all.backup"))
+	wantText(t, fmt.Sprint(saveNode(t, d.Addresses[0], filepath.Join(d.dir, "node.backup"))), "kvnode status shows")
+	command(t, exitFailed, "backup", d.Addresses[other], filepath.Join(d.dir, "all.backup"))
 	d.remount(t, 0, sibling)
 	d.restart(t, 0)
 	d.start(t, sibling)
@@ -154,7 +154,7 @@ func drillSecondCluster(t *testing.T, d *drill) {
 	if id := d.request(t, 0, "GET", "/sequitur/nodes", "").Members["cluster"]; id != "" {
 		t.Errorf("the node offers clients the cluster %v", id)
 	}
-	d.run(t, exitOK)
+	d.run(t, exitOK, "1 key and", "this is the second cluster")
 	d.commands[0] = strings.Replace(d.commands[0], "ID", d.advisedValue(t, 0, "EXPECT_CLUSTER"), 1)
 	d.remount(t, 0)
 	d.restart(t, 0)

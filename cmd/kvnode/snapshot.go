@@ -30,6 +30,7 @@ type snapshotRequest struct {
 	prefix      string
 	ifStale     string // advice with which to reject a snapshot that may lack acknowledged writes; "" accepts it
 	withRecords bool   // request the idempotency records too
+	fromDisk    bool   // request the keys on the node's disk instead
 	reached     bool   // a node has responded, so a failure may be temporary
 }
 
@@ -73,7 +74,11 @@ func (r *snapshotRequest) downloadOnce(ctx context.Context, node string, sink en
 	idle := time.AfterFunc(backupIdleTimeout, cancel)
 	defer idle.Stop()
 	start := time.Now()
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, node+"/sequitur/snapshot?prefix="+url.QueryEscape(r.prefix), nil)
+	path := "/sequitur/snapshot?prefix=" + url.QueryEscape(r.prefix)
+	if r.fromDisk {
+		path = "/sequitur/backup"
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, node+path, nil)
 	if err != nil {
 		return invalidRequestError{err}
 	}

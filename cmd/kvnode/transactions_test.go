@@ -45,7 +45,9 @@ func TestChangesAfterRestartAndRestore(t *testing.T) {
 	ask("GET", keysPath+"counter", "", "", 200, "7")
 
 	file := filepath.Join(t.TempDir(), "backup")
-	command(t, exitOK, "backup", c.Addresses[0], file)
+	if err := saveNode(t, c.Addresses[0], file); err != nil {
+		t.Fatal(err)
+	}
 	if saved := savedIn(t, file); len(saved) != 3 {
 		t.Errorf("the backup has %d keys; clients have written 3", len(saved))
 	}

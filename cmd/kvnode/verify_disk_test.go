@@ -211,8 +211,7 @@ func TestDamagedColdValuesWithSiblings(t *testing.T) {
 	}
 	c.waitRepaired(t)
 	poll.Until(t, "the disk has all values", func() bool {
-		code, _, _ := execute(t.Context(), nil, "backup", c.Addresses[0], filepath.Join(t.TempDir(), "backup"))
-		return code == exitOK
+		return saveNode(t, c.Addresses[0], filepath.Join(t.TempDir(), "backup")) == nil
 	})
 	c.killAndRestart(t, 0)
 	c.waitServing(t)
@@ -236,8 +235,10 @@ func TestDamagedColdValuesAlone(t *testing.T) {
 	c.killAndRestart(t, 0)
 	stdout, _ := command(t, exitFailed, "verify", c.Addresses[0])
 	wantText(t, stdout, "cannot read the value of 2 keys")
-	_, stderr = command(t, exitFailed, "backup", c.Addresses[0], filepath.Join(t.TempDir(), "backup"))
-	wantText(t, stderr, "cannot read the value of 2 keys")
+	path := filepath.Join(t.TempDir(), "backup")
+	wantText(t, fmt.Sprint(saveNode(t, c.Addresses[0], path)), "cannot read the value of 2 keys")
+	_, stderr = command(t, exitFailed, "backup", c.Addresses[0], path)
+	t.Log(stderr)
 	c.wantColdValues(t, 140, 141)
 	c.write(t, 0, "DELETE", coldPath(140), "")
 	for _, k := range []int{140, 141} {

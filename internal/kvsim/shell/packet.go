@@ -42,7 +42,7 @@ type Request struct {
 	Query page.Query // for wire.OpList
 	Watch *Watch     // for wire.OpList, if it is a watch
 	Until int64      // the wall-clock time after which a write is rejected, as the parameter until; zero for none
-	// Snapshot makes a new watch read the cluster as kvnode backup --cluster --allow-stale does.
+	// Snapshot makes a new watch read the cluster as kvnode backup --allow-stale does.
 	Snapshot bool
 }
 

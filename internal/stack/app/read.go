@@ -65,7 +65,7 @@ func (v values) entries() (sorted []remote.Entry) {
 	return sorted
 }
 
-// backup reads a backup of the cluster from the route that kvnode backup --cluster uses.
+// backup reads a backup of the cluster from the route that kvnode backup uses.
 func (s *store) backup(ctx context.Context, reply *remote.Reply) error {
 	scheme := "http://"
 	if s.config.TLS {

@@ -132,16 +132,12 @@ func useTabs(s *site, url, secret string) {
 		count()
 	}
 
-	for i := range s.Addresses {
-		s.command("backup", s.Addresses[i], fmt.Sprint("backup", i))
-	}
+	s.command("backup", s.Addresses[0], "backup")
 	s.stop(0, 1, 2)
 	inAll("(failures = 0) === 0")
 	inAll("failures > 0") // each tab has sent a request while all nodes were down
 	s.must(os.RemoveAll(s.Data))
-	for i := range s.Addresses {
-		s.command("restore", fmt.Sprint("backup", i), "--data-dir", s.DataDir(i))
-	}
+	s.command("restore", "backup", "--data-dir", s.DataDir(0))
 	s.start(0, 1, 2)
 	count()
 }
