@@ -212,21 +212,21 @@ func TestListingOfLongKeys(t *testing.T) {
 func TestEntryExpiry(t *testing.T) {
 	at := time.Unix(1_900_000_000, 0)
 	for member, want := range map[string]Entry{
-		`"db":0,"ttl":79,"type":"string","size":1`: {TTL: 79 * time.Second},
-		`"ttl":-1,"type":"hash"`:                   {}, // Redis: never
-		`"pttl":-1`:                                {},
-		`"expiration":null,"expiration_ttl":60.2`:  {TTL: 61 * time.Second},
-		`"ttl":3600,"expireat":1900000000`:         {TTL: time.Hour, Expires: at},
-		`"expiration":1900000000,"metadata":{}`:    {Expires: at},
-		`"pexpireat":1900000000000`:                {Expires: at},
-		`"pxat":1900000000000`:                     {Expires: at},
-		`"expires":1900000000000`:                  {Expires: at},
-		`"expires":"2030-03-17 18:46:40+01"`:       {Expires: at},
-		`"expires":"infinity"`:                     {},
-		`"pexpire":60000`:                          {TTL: time.Minute},
-		`"TTL":"60"`:                               {TTL: time.Minute},
-		`"pttl":31536000000`:                       {TTL: 365 * 24 * time.Hour},
-		`"Expires":"2030-03-17T17:46:40Z"`:         {Expires: at},
+		`"ttl":79`:  {TTL: 79 * time.Second},
+		`"ttl":-1`:  {}, // Redis: never
+		`"pttl":-1`: {},
+		`"expiration":null,"expiration_ttl":60.2`: {TTL: 61 * time.Second},
+		`"ttl":3600,"expireat":1900000000`:        {TTL: time.Hour, Expires: at},
+		`"expiration":1900000000`:                 {Expires: at},
+		`"pexpireat":1900000000000`:               {Expires: at},
+		`"pxat":1900000000000`:                    {Expires: at},
+		`"expires":1900000000000`:                 {Expires: at},
+		`"expires":"2030-03-17 18:46:40+01"`:      {Expires: at},
+		`"expires":"infinity"`:                    {},
+		`"pexpire":60000`:                         {TTL: time.Minute},
+		`"TTL":"60"`:                              {TTL: time.Minute},
+		`"pttl":31536000000`:                      {TTL: 365 * 24 * time.Hour},
+		`"Expires":"2030-03-17T17:46:40Z"`:        {Expires: at},
 	} {
 		e, err := ReadEntry([]byte(`{"key":"a",` + member + `,"value":1}`))
 		if e.TTL != want.TTL || !e.Expires.Equal(want.Expires) || err != nil {

@@ -66,7 +66,7 @@ func (c *continuedExport) findLastEntry(prefix string) error {
 	return nil
 }
 
-// resume truncates the file after its last entry, and returns a writer that ends that line anew.
+// resume truncates the file after its last entry, and returns a writer that rewrites the end of that line.
 func (c *continuedExport) resume() (*exportWriter, error) {
 	if err := c.Truncate(c.end); err != nil {
 		return nil, err

@@ -10,8 +10,8 @@ import (
 )
 
 // An export of several keys marks its first and its last line, so that an import notices if it ends early. The marks
-// are white space, because other programs expect only entries. They precede the closing brace, so that no complete
-// object lacks its mark, and editors keep them.
+// are white space, because other programs expect only entries. They precede the closing brace, so that every complete
+// object has its mark, and editors keep them.
 const (
 	firstLineMark = " \t"
 	lastLineMark  = "\t "

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// clusterClock tells the time of a cluster, which may differ from that of this machine.
+// clusterClock tracks the time of a cluster, which may differ from that of this machine.
 type clusterClock struct {
 	reading time.Time // the cluster's time
 	readAt  time.Time // with a monotonic reading

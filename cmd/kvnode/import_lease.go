@@ -10,8 +10,8 @@ import (
 // isLease reports whether value is a lease that a cluster has granted. An import must not write it, because its holder
 // may have released it since, and its fencing token would be valid again.
 //
-// A token is the time of its grant, in 1024ths of a millisecond. That tells a lease from a user's value with the same
-// fields, such as a bank account. The margin allows for a cluster whose clocks were wrong.
+// A token is the time of its grant, in 1024ths of a millisecond. That distinguishes a lease from a user's value with
+// the same fields, such as a bank account. The margin allows for a cluster whose clocks were wrong.
 func isLease(value []byte, now time.Time) bool {
 	const tokensPerMillisecond, marginYears = 1024, 10
 	if !wire.IsLeaseValue(value) {

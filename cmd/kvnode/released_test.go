@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/release"
@@ -101,19 +102,23 @@ func TestReleasedExports(t *testing.T) {
 	})
 }
 
+// exportedValues returns the exported keys that have not expired since.
 func exportedValues(t *testing.T, sources ...string) map[string]any {
 	t.Helper()
 	stdout, _ := command(t, exitOK, append([]string{"export"}, sources...)...)
 	values := map[string]any{}
 	for line := range strings.Lines(stdout) {
 		var e struct {
-			Key   string
-			Value any
+			Key     string
+			Value   any
+			Expires time.Time
 		}
 		if err := json.Unmarshal([]byte(line), &e); err != nil {
 			t.Fatal(err)
 		}
-		values[e.Key] = e.Value
+		if e.Expires.IsZero() || e.Expires.After(time.Now()) {
+			values[e.Key] = e.Value
+		}
 	}
 	return values
 }

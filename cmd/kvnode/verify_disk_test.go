@@ -238,7 +238,7 @@ func TestDamagedColdValuesAlone(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "backup")
 	wantText(t, fmt.Sprint(saveNode(t, c.Addresses[0], path)), "cannot read the value of 2 keys")
 	_, stderr = command(t, exitFailed, "backup", c.Addresses[0], path)
-	t.Log(stderr)
+	wantText(t, stderr, "no backup was made", "Cannot read the value of key")
 	c.wantColdValues(t, 140, 141)
 	c.write(t, 0, "DELETE", coldPath(140), "")
 	for _, k := range []int{140, 141} {
