@@ -1075,7 +1075,7 @@ paths:
       operationId: getSnapshot
       tags: [node]
       summary: Download a consistent snapshot of the cluster.
-      description: The source of `kvnode backup --cluster` and `kvnode export`.
+      description: The source of `kvnode backup` and `kvnode export`.
       security: [{secret: [read]}, {}]
       parameters:
         - {name: prefix, in: query, description: Only keys with this prefix., schema: {type: string}}

@@ -27,7 +27,7 @@ const (
 	snapshotRetryGrace = 5 * time.Second
 )
 
-// snapshotHandler streams consistent snapshots of the whole cluster, for kvnode backup --cluster and kvnode export.
+// snapshotHandler streams consistent snapshots of the whole cluster, for kvnode backup and kvnode export.
 type snapshotHandler struct {
 	node *Node
 	busy *clientSemaphore

@@ -31,7 +31,7 @@
 //	backup.go, restore.go       kvnode backup and kvnode restore; progress_bar.go shows their progress
 //	backup_directory.go         --keep: naming the backups in a directory, and deleting the old ones
 //	backup_report.go            reporting a verified backup to the cluster
-//	backup_fetch.go             downloading the backup of one node
+//	backup_fetch.go             the errors and the timeout of a download
 //	backup_read.go              reading, validating and describing a backup file
 //	restore_parts.go            --part, and the id by which the parts of a backup recognize each other
 //	restore_records.go          converting backups to the records that a node imports
@@ -44,10 +44,14 @@
 //	filelock.go                 the lock that allows one backup per file at a time (filelock_unix.go, filelock_other.go)
 //	export.go, import.go        kvnode export and kvnode import; import_json_splitter.go splits the input into objects
 //	export_source.go            exporting backups and directories; export_selection.go has --prefix and --keys
+//	export_marks.go             writing the lines, with the marks by which an import notices that some are missing
+//	export_continue.go          --continue
+//	import_clock.go             the cluster's time, by which lines expire
+//	import_lease.go             recognizing the leases that an import leaves out
 //	import_effects.go           the effect of each line, with --dry-run and --skip-existing
 //	import_window.go            the number of concurrent requests of an import
 //	import_client.go            writing its entries with package client
-//	import_expiry.go            warnings about unknown expiry fields, and about a Unix time as a time to live
+//	import_expiry.go            recognizing a Unix time that is given as a time to live
 //	usage.go                    kvnode usage; usage_listing.go fetches the keys
 //	key_commands.go             kvnode get and list; key_writes.go has put, delete, add and touch; key_watch.go has watch
 //	key_files.go                put --file and get --output; key_write_result.go has --previous and --print-revision

@@ -31,10 +31,8 @@ const (
 	effectNone      importEffect = "none"
 )
 
-const (
-	maxExpiryWrites = 3                      // of one entry, to preserve the second in which it expires
-	clockTolerance  = 250 * time.Millisecond // by which the time that a node reports may be ahead
-)
+// clockTolerance is by how much the time that a node reports may be ahead.
+const clockTolerance = 250 * time.Millisecond
 
 // apply imports or previews an entry.
 func (w *importClient) apply(ctx context.Context, e *importEntry, mode importMode) (importEffect, error) {
@@ -56,30 +54,9 @@ func (w *importClient) apply(ctx context.Context, e *importEntry, mode importMod
 		return w.preview(ctx, &e.Entry, mode)
 	case mode.skipExisting:
 		return w.create(ctx, &e.Entry)
-	case !e.Expires.IsZero():
-		return effectOverwrite, w.putExpiring(ctx, &e.Entry)
 	}
-	return effectOverwrite, w.store.Put(ctx, e.Key, json.RawMessage(e.Value), optionIf(e.TTL > 0, client.TTL(e.TTL)))
-}
-
-// putExpiring writes an entry with an expiry time. The node counts whole seconds from the arrival of a write, so it can
-// take another one to hit that second, which keeps repeated imports from extending the key's life.
-func (w *importClient) putExpiring(ctx context.Context, e *httpnode.Entry) error {
-	want := e.Expires.Truncate(time.Second)
-	var correction time.Duration
-	for attempt := range maxExpiryWrites {
-		ttl := client.TTL(max(want.Sub(w.clock.now())+correction, time.Second))
-		results, err := w.store.Write(ctx, client.Put(e.Key, json.RawMessage(e.Value), ttl))
-		if attempt > 0 && errors.Is(err, client.Unavailable) { // only the correction has failed
-			return nil
-		}
-		offset := want.Sub(results[e.Key].Expires.Truncate(time.Second))
-		if err != nil || offset.Abs() != time.Second {
-			return err
-		}
-		correction += offset
-	}
-	return nil
+	_, err := w.store.PutEntry(ctx, client.Entry{Key: e.Key, Value: e.Value, Expires: e.Expires}, optionIf(e.TTL > 0, client.TTL(e.TTL)))
+	return effectOverwrite, err
 }
 
 // create writes an entry unless its key exists.

@@ -41,7 +41,7 @@ no node starts in the directory until a restore succeeds.
 A node started in that directory is a new node. It bootstraps a cluster with the other nodes in its VIEW, or joins
 their cluster, and imports each key into the shard that owns it. Newer values in the cluster are kept. The node is
 not ready until all keys are imported, and kvnode status shows the progress. A new cluster serves no keys until it has
-all of a --cluster backup.
+all of a cluster's backup.
 
 To rebuild a cluster with any number of nodes and shards, start one node in that directory and the others in empty
 ones. The node holds the backup's keys in memory until they are imported. To spread very many keys over N nodes, restore

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -102,8 +101,6 @@ func (w *importWriter) add(e core.BackupEntry) error {
 		return nil
 	case !e.IsIdempotencyRecord():
 		w.entries++
-	case e.Time.Millis()+1000*int64(e.TTL) < time.Now().UnixMilli():
-		return nil
 	}
 	return w.addRecord(&e)
 }
