@@ -56,7 +56,7 @@ func TestImportUsesClusterTime(t *testing.T) {
 					if body, _ := io.ReadAll(r.Body); r.Method != http.MethodGet {
 						writes <- string(body)
 					}
-					fmt.Fprint(w, `{"committed":true,"results":[{}]}`)
+					fmt.Fprint(w, `{"cluster":"00000000000000ab","committed":true,"results":[{}]}`)
 				}))
 				input := fmt.Sprintf(`{"key":"live","value":1,"expires":%d} {"key":"dead","value":1,"expires":%d}`, now.Unix()+3600, now.Unix()-60)
 				command(t, exitOK, "import", server.URL, writeInput(t, input), flag)
