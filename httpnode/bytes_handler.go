@@ -59,21 +59,42 @@ func (b *bodyBuffer) readBytes(r *http.Request, limit int, decoded *budget.Reser
 	} else if err != nil {
 		return nil, err
 	}
-	if isCompressed(r, nil) { // a reader would get the bytes without their Content-Encoding
-		return nil, errBodyCompressed
-	}
 	if r.Header.Get("Content-Range") != "" {
 		return nil, errBodyPartial
 	}
-	size := estimator.perByte * bytesvalue.MaxEncodedLen(len(*b.buf))
-	if !decoded.GrowOrWait(r.Context(), budget.BytesToReserve(size), memoryTimeout) {
+	size := budget.BytesToReserve(estimator.perByte * bytesvalue.MaxEncodedLen(len(*b.buf)))
+	mayBeChange := r.Method == http.MethodPost && beginsWithObject(*b.buf)
+	if mayBeChange {
+		size = max(size, estimator.estimateBody(*b.buf))
+	}
+	if !decoded.GrowOrWait(r.Context(), size, memoryTimeout) {
 		return nil, errBodyBusy
+	}
+	if mayBeChange {
+		if err := checkNotChange(*b.buf); err != nil {
+			return nil, err
+		}
 	}
 	contentType := r.Header.Get("Content-Type")
 	if contentType == formType {
 		contentType = bytesvalue.DefaultType
 	}
 	return bytesvalue.Encode(*b.buf, contentType)
+}
+
+func beginsWithObject(body []byte) bool { return bytes.HasPrefix(trimBodyStart(body), []byte("{")) }
+
+// checkNotChange returns an error if the body of a POST is meant for the key's other URL, where it would change the
+// value or its time to live. Storing it would destroy the value. Content types do not tell the two apart.
+func checkNotChange(body []byte) (err error) {
+	_ = scanJSONObject(body, func(name []byte, _ jsonSpan) { // the fields before a syntax error count too
+		switch string(name) {
+		case "touch", "ttl", "add", "insert", "remove", "lease", "wait", "leave":
+			err = fmt.Errorf("httpnode: body has the field %q of a change, but this URL would store it as the value; "+
+				"POST it to %s<key>, or use PUT to store it. Nothing was written", name, keyPathPrefix)
+		}
+	})
+	return err
 }
 
 // writeBytes responds with the bytes that a value holds, or else with its JSON text.

@@ -26,7 +26,7 @@ func TestBytesRoundTrip(t *testing.T) {
 	for _, test := range []struct{ body, sent, returned string }{
 		{"", "", bytesvalue.DefaultType},
 		{"\x1f\x8b\x00", formType, bytesvalue.DefaultType},
-		{`{ "value": 1, "ttl": 0 }`, "application/json", "application/json"},
+		{`{ "value": 1, "a": {"ttl": 0} }`, "application/json", "application/json"},
 		{"é", `text/plain; charset="utf-8"`, `text/plain; charset="utf-8"`},
 		{strings.Repeat("\xff\x00", DefaultMaxValueSize/2), "image/png", "image/png"},
 	} {
@@ -55,12 +55,32 @@ func TestBytesOptions(t *testing.T) {
 	wantStatusAndText(t, do(h, "PUT", bytesX+"?keep-ttl=true", "kept"), 200, `"expires"`)
 	wantStatusAndText(t, do(h, "POST", bytesX, "b", idempotencyKeyHeader, "1"), 422, "")
 	wantStatusAndText(t, do(h, "PUT", bytesX, "b", ifNoneMatch, "*"), 412, `"$bytes":"a2VwdA=="`)
-	wantStatusAndText(t, do(h, "PUT", bytesX+"?nx", "b"), 400, "not supported")
+	wantStatusAndText(t, do(h, "PUT", bytesX+"?nx", "b"), 400, "not a parameter")
 	wantStatusAndText(t, do(h, "PUT", bytesX, "b", "Content-Type", "é"), 400, "printable ASCII")
 	wantStatusAndText(t, do(h, "PUT", bytesX, "b", "Content-Range", "bytes 1-1/2"), 400, "Content-Range")
-	wantStatusAndText(t, do(h, "PUT", bytesX, "b", "Content-Encoding", "gzip"), 415, "compressed")
+	for _, encoding := range []string{"gzip", "aws-chunked", "identity, br"} {
+		wantStatusAndText(t, do(h, "PUT", bytesX, "b", "Content-Encoding", encoding), 415, encoding)
+	}
 	wantStatusAndText(t, do(h, "PUT", bytesPathPrefix, "b"), 404, bytesPathPrefix)
 	wantStatusAndText(t, do(h, "GET", bytesX+"?quorum=true", ""), 200, "kept")
+}
+
+func TestChangeDoesNotReplaceBytes(t *testing.T) {
+	n := realNode(t, Config{})
+	h := n.Handler()
+	for _, change := range []string{
+		`{"touch":true,"ttl":60}`, "\ufeff {\"touch\": true}\n", `{"tuch":true,"ttl":60}`, `{"touch":true,"ttl":60`,
+		`{"w":1,"add":1}`, `{"insert":[1]}`, `{"remove":[1]}`, `{"lease":"a"}`, `{"wait":""}`, `{"leave":"1"}`,
+	} {
+		do(h, "PUT", bytesX, "file")
+		for _, contentType := range []string{"", formType, "application/json", "text/plain;charset=UTF-8"} {
+			wantStatusAndText(t, do(h, "POST", bytesX, change, "Content-Type", contentType), 400, "POST it to "+keyPathPrefix)
+		}
+		wantStatusAndText(t, do(h, "GET", bytesX, ""), 200, "file")
+		do(h, "PUT", bytesX, change)
+		wantStatusAndText(t, do(h, "GET", bytesX, ""), 200, change)
+	}
+	wantNothingReserved(t, n)
 }
 
 func TestBytesCountWithoutEncoding(t *testing.T) {

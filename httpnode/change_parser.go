@@ -14,8 +14,7 @@ import (
 )
 
 // This file parses changes, which are operations on one key each. The body of a POST on a key is one change, and the
-// body of a transaction has a list of them. Unknown JSON fields are rejected, because ignoring a misspelled counter
-// limit or condition would apply a write that the client meant to prevent.
+// body of a transaction has a list of them.
 
 const (
 	reservedKeyMessage = "Key begins with a prefix that is reserved for system keys"
@@ -61,11 +60,13 @@ func (d *parsedChange) parseOperationField(name string, value jsonSpan) bool {
 		}
 	case "insert":
 		d.insert = d.checkSetElementArray("insert", value)
+		d.opts.checkDepth("insert", value, maxValueDepth)
 	case "remove":
 		d.remove = d.checkSetElementArray("remove", value)
 	case "lease":
 		d.setAction("lease", wire.Acquire)
 		d.value = value
+		d.opts.checkDepth("lease", value, maxValueDepth-1) // the lease's value is an object around it
 	default:
 		return false
 	}
@@ -84,6 +85,7 @@ func (d *parsedChange) parseTransactionField(name []byte, value jsonSpan) {
 	case "value":
 		d.setAction("value", wire.Put)
 		d.value = value
+		d.opts.checkDepth("value", value, maxValueDepth)
 	case "delete":
 		if text := string(value.text); text == "true" {
 			d.setAction("delete", wire.Delete)

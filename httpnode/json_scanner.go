@@ -9,7 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// maxNesting is the maximum nesting depth of JSON arrays and objects within one field of a request body.
+// maxNesting is the maximum nesting depth of JSON arrays and objects within one field of a request body. It exceeds
+// maxValueDepth, because earlier releases have stored such values, which conditions and exports can still contain.
 const maxNesting = 10_000
 
 // maxPairwiseNames is the largest JSON object, in members, whose duplicate names are found by comparing every pair. For
@@ -29,6 +30,7 @@ type jsonScanner struct {
 	text   []byte
 	at     int
 	spaced bool            // white space between tokens was seen
+	depth  int             // the greatest length of open within the current member
 	open   []openContainer // the arrays and objects being scanned, outermost first
 	names  []memberName    // the first maxPairwiseNames names of each open object
 	raw    []byte          // the last member name, between its quotes
@@ -155,10 +157,11 @@ func (s *jsonScanner) scanMembers(visit func(name []byte, value jsonSpan)) error
 		}
 		name, start := s.raw, s.at
 		s.spaced = false
+		s.depth = 1
 		if err := s.scanValue(); err != nil {
 			return err
 		}
-		visit(unquoteJSON(name), jsonSpan{text: s.text[start:s.at:s.at], spaced: s.spaced})
+		visit(unquoteJSON(name), jsonSpan{text: s.text[start:s.at:s.at], spaced: s.spaced, depth: s.depth - 1})
 	}
 }
 
@@ -212,6 +215,7 @@ func (s *jsonScanner) enterContainer(end byte) error {
 		return errNesting
 	}
 	s.open = appendWithDoubledCapacity(s.open, openContainer{end: end, names: int32(len(s.names))})
+	s.depth = max(s.depth, len(s.open))
 	return nil
 }
 

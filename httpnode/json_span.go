@@ -9,6 +9,7 @@ import (
 type jsonSpan struct {
 	text   []byte // aliases the scanned text; nil if the value is absent
 	spaced bool   // contains white space between tokens
+	depth  int    // the levels of arrays and objects; set only by scanJSONObject
 }
 
 // isString reports whether the value is a string.

@@ -108,11 +108,23 @@ func (k *keyHandler) valuesFit(textSize int, decodedSize func() int) bool {
 	return textSize <= k.maxValueSize || textSize <= LargestMaxValueSize && decodedSize() <= k.maxValueSize
 }
 
+// formOf returns the form of a GET, PUT or DELETE of a key.
+func formOf(op wire.Op) *requestForm {
+	switch op {
+	case wire.OpPut:
+		return &putForm
+	case wire.OpDelete:
+		return &deleteForm
+	default:
+		return &getForm
+	}
+}
+
 // parseKeyRequest parses the body, query and headers into req. If they are invalid, it writes the error response and
 // returns false.
 func (k *keyHandler) parseKeyRequest(w http.ResponseWriter, r *http.Request, req *keyRequest) bool {
 	request := &req.request
-	opts := requestOptions{op: request.Op}
+	opts := requestOptions{op: request.Op, form: formOf(request.Op)}
 	f := plainRequestEstimator
 	if len(r.Header[idempotencyKeyHeader]) > 0 {
 		f.perByte = changeEstimator.perByte

@@ -76,15 +76,13 @@ type pageQuery struct {
 	fields entryFields
 }
 
-const malformedQueryFormat = "The query is malformed: %v; encode a percent sign as %%25 and a semicolon as %%3B"
-
-func parsePageQuery(raw string) (q pageQuery, problem string) {
+func parsePageQuery(r *http.Request) (q pageQuery, problem string) {
 	q.Limit = defaultPageKeys
 	q.Bytes = maxPageBytes
 	others := false // a range parameter was given
-	parameters, err := url.ParseQuery(raw)
-	if err != nil {
-		return q, fmt.Sprintf(malformedQueryFormat, err)
+	parameters, problem := parseURLQuery(r)
+	if problem != "" {
+		return q, problem
 	}
 	for name, texts := range parameters {
 		text := texts[0]
@@ -105,6 +103,7 @@ func parsePageQuery(raw string) (q pageQuery, problem string) {
 		case name == "after-prefix", name == "end-prefix": // they depend on prefix
 		case name == "limit" && text == "":
 		case name == "limit":
+			var err error
 			if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 1 || q.Limit > maxPageKeys {
 				return q, fmt.Sprintf("limit is %.100q; a whole number from 1 to %d is expected", text, maxPageKeys)
 			}
@@ -215,7 +214,7 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 		h.serveWatch(w, r, nil)
 		return
 	}
-	q, problem := parsePageQuery(r.URL.RawQuery)
+	q, problem := parsePageQuery(r)
 	if problem != "" {
 		writeError(w, r, http.StatusBadRequest, problem)
 		return
@@ -223,9 +222,9 @@ func (h *listHandler) serveListing(w http.ResponseWriter, r *http.Request, _ htt
 	if q.Keys != nil && !h.authorizeKeys(w, r, q.Keys) {
 		return
 	}
-	session := cookieSession{wanted: q.cookie}
-	opts := requestOptions{op: wire.OpGet, quorum: q.quorum}
-	if texts, ok := h.readCausalMetadata(w, r, &session, &opts); ok && opts.validateOrSendError(w, r) {
+	var session cookieSession
+	opts := requestOptions{form: &listingForm, cookie: q.cookie, quorum: q.quorum, hasQuorum: q.quorum}
+	if texts, ok := h.readCausalMetadata(w, r, &session, &opts); ok {
 		q.quorum = opts.quorum
 		h.servePage(w, r, q, texts, &session)
 	}
@@ -291,24 +290,12 @@ func (h *listHandler) readCausalMetadata(w http.ResponseWriter, r *http.Request,
 	decoded, b := h.decoded.NewReservation(), h.newBodyBuffer()
 	defer decoded.Release()
 	defer b.release()
-	var member jsonSpan
-	err := b.readJSONObject(r, bodyOverhead, &decoded, plainRequestEstimator, func(name []byte, value jsonSpan) {
-		if string(name) == "causal-metadata" {
-			member = value
-		} else if optionKindOf(name) != optMetadata && opts.problem == "" {
-			opts.parseBodyField(name, value)
-		}
-	})
-	if err != nil {
+	if err := b.readJSONObject(r, bodyOverhead, &decoded, plainRequestEstimator, opts.parseBodyField); err != nil {
 		writeBodyError(w, r, err)
 		return "", false
 	}
-	if texts, ok = causalTokensOfRequest(r, member); !ok {
-		writeError(w, r, http.StatusBadRequest, wrongMetadataMessage)
-	}
-	session.readCookies(h.engine, r, member.isString())
-	texts += session.commaPrefixedTokens()
-	return texts, ok
+	texts = opts.readTokens(h.engine, r, session)
+	return texts, opts.validateOrSendError(w, r)
 }
 
 func (h *listHandler) writePage(w http.ResponseWriter, b *pageBuilder) {

@@ -84,8 +84,8 @@ func TestNestingBudget(t *testing.T) {
 		if flat, deep := put(strings.Repeat("1", len(nested))), put(nested); flat != 201 || deep != 503 {
 			t.Errorf("with a full budget, a flat value got %d and a nested one %d, want 201 and 503", flat, deep)
 		}
-		if n.clients.decoded.ReleaseReserved(&held); put(nested) != 200 {
-			t.Error("a nested value was rejected with a free budget")
+		if n.clients.decoded.ReleaseReserved(&held); put(nested) != 400 {
+			t.Error("the depth of a nested value was not checked with a free budget")
 		}
 		wantNothingReserved(t, n)
 	})

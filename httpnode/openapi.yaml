@@ -9,6 +9,8 @@ info:
     - Send the `causal-metadata` of your last response with your next request, to any node. You then
       never read data that is older than data you have already seen.
     - The `code` of an error indicates whether the request took effect.
+    - An unknown query parameter or body field gets 400, except the parameter `_` in a GET. An operation without a
+      described body accepts one with `causal-metadata`, and checks its size and encoding like any other.
     - HEAD works wherever GET does, except for backups and snapshots. OPTIONS returns 204 and an unsupported method
       405, both with `Allow`. An unknown path returns 404.
     - A response echoes the request's `X-Request-Id`, except for operations with the tag `node`.
@@ -79,9 +81,8 @@ paths:
       tags: [keys]
       summary: Write a key.
       description: >-
-        Options of other stores for conditions, replication or expiry, such as `nx`, `acks` or `ex`,
-        are rejected with 400. A conditional write and `keep-ttl` require a quorum and the read
-        permission. Without options, the write waits for a majority of the replicas; see `confirmed`.
+        A conditional write and `keep-ttl` require a quorum and the read permission.
+        Without options, the write waits for a majority of the replicas; see `confirmed`.
         Once a command has changed a key based on its state, the key is guarded: until it is deleted or
         expires, every write of it requires a quorum.
       security: [{secret: [write]}, {}]
@@ -167,7 +168,7 @@ paths:
       summary: Add to a counter, update a set, set a time to live, or acquire or wait for a lease.
       description: >-
         The body has one action: `add`; `insert` and `remove`; `touch` or `lease` with `ttl`; `wait`; or
-        `leave`. Unknown fields and parameters are rejected with 400. The request also requires the read
+        `leave`. The request also requires the read
         permission, and a quorum unless `w` asks for a plain write.
       security: [{secret: [write]}, {}]
       parameters:
@@ -197,6 +198,7 @@ paths:
                 refresh: {$ref: "#/components/schemas/Refresh"}
                 touch: {$ref: "#/components/schemas/Touch"}
                 ttl: {$ref: "#/components/schemas/TTL"}
+                keep-ttl: {$ref: "#/components/schemas/KeepTTL"}
                 w: {$ref: "#/components/schemas/W"}
                 quorum: {$ref: "#/components/schemas/Quorum"}
                 until: {$ref: "#/components/schemas/Until"}
@@ -268,6 +270,9 @@ paths:
       operationId: postBytes
       tags: [keys]
       summary: The same as `putBytes`.
+      description: >-
+        A body that looks like that of `changeKey` is rejected with 400: a JSON object with the field `touch`, `ttl`, `add`,
+        `insert`, `remove`, `lease`, `wait` or `leave`.
       security: [{secret: [write]}, {}]
       parameters: *putParameters
       requestBody: *bytesBody
@@ -288,7 +293,7 @@ paths:
       description: >-
         The response is a page of keys in byte order. With `Accept: text/event-stream` it is a watch
         stream: all keys with the prefix, followed by an event for each update. A parameter with
-        `x-only` applies to only one of the two forms. Unknown parameters are rejected with 400.
+        `x-only` applies to only one of the two forms.
       security: [{secret: [read]}, {secretCookie: [read]}, {}]
       parameters:
         - {name: prefix, in: query, description: Return only keys with this prefix., schema: {type: string}}
@@ -402,7 +407,7 @@ paths:
       summary: Write several keys in a transaction.
       description: >-
         Either all changes are applied or none. The size limit of one value applies to all their
-        values together. Unknown fields and parameters are rejected with 400. A key that is only
+        values together. A key that is only
         checked requires the read permission. A conditional write, a counter, a set, a lease, `touch`
         or `keep-ttl` requires both the read and the write permission. A transaction requires a quorum
         unless `w` asks for a plain write.
@@ -452,7 +457,7 @@ paths:
       summary: Read a snapshot of more keys than fit into a URL.
       description: >-
         The response is that of `listKeys` with `key`. The request writes nothing, so it is safe to retry. Its body may
-        have up to 2 MiB. Unknown fields and parameters are rejected with 400.
+        have up to 2 MiB.
       security: [{secret: [read]}, {}]
       parameters:
         - $ref: "#/components/parameters/Quorum"
@@ -495,7 +500,7 @@ paths:
       summary: Watch more keys than fit into a URL.
       description: >-
         The response is the stream of `listKeys` with `key`. The request writes nothing, and its body may have up to
-        2 MiB. Unknown fields and parameters are rejected with 400.
+        2 MiB.
       security: [{secret: [read]}, {}]
       parameters:
         - {name: values, in: query, description: Whether to include values. The default is true., schema: {type: boolean}}
@@ -596,6 +601,7 @@ paths:
                 properties:
                   message: {$ref: "#/components/schemas/Message"}
                   view: {type: string, description: "A sorted, comma-separated list of addresses."}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -656,6 +662,7 @@ paths:
                 properties:
                   message: {$ref: "#/components/schemas/Message"}
                   shard-ids: {type: array, items: {$ref: "#/components/schemas/ShardId"}}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -679,6 +686,7 @@ paths:
                 properties:
                   message: {$ref: "#/components/schemas/Message"}
                   shard-id: {$ref: "#/components/schemas/ShardId"}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -704,6 +712,7 @@ paths:
                 properties:
                   message: {$ref: "#/components/schemas/Message"}
                   shard-id-members: {type: array, items: {$ref: "#/components/schemas/Address"}}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -729,6 +738,7 @@ paths:
                 properties:
                   message: {$ref: "#/components/schemas/Message"}
                   shard-id-key-count: {type: integer}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "404": {$ref: "#/components/responses/NotFound"}
@@ -777,6 +787,7 @@ paths:
                   phase: {$ref: "#/components/schemas/Phase"}
                   keys-moved: {type: integer}
                   keys-to-move: {type: integer}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -811,6 +822,7 @@ paths:
         "200":
           description: The current plan.
           content: {application/json: {schema: {$ref: "#/components/schemas/Plan"}}}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -863,6 +875,7 @@ paths:
       security: [{secret: [observe]}, {}]
       responses:
         "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
 
@@ -883,6 +896,7 @@ paths:
                 properties:
                   message: {$ref: "#/components/schemas/Message"}
                   warning: {type: string, description: Present while the node has no quorum of its shard.}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -895,6 +909,7 @@ paths:
       security: [{secret: [observe]}, {}]
       responses:
         "200": {$ref: "#/components/responses/Done"}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -916,6 +931,7 @@ paths:
           content:
             text/plain:
               schema: {type: string}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
 
@@ -931,6 +947,7 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Status"}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
 
@@ -948,6 +965,7 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Nodes"}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
 
@@ -963,6 +981,7 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Verification"}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -980,6 +999,7 @@ paths:
           content:
             application/json:
               schema: {$ref: "#/components/schemas/Verification"}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -997,6 +1017,7 @@ paths:
           content:
             text/plain:
               schema: {type: string}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -1018,6 +1039,7 @@ paths:
                 required: [discarded]
                 properties:
                   discarded: {type: array, items: {type: string}}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "503": {$ref: "#/components/responses/Unavailable"}
@@ -1035,6 +1057,7 @@ paths:
           content:
             application/octet-stream:
               schema: {type: string, format: binary}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
         "409": {$ref: "#/components/responses/Conflict"}
@@ -1112,6 +1135,7 @@ paths:
           content:
             application/yaml:
               schema: {type: string}
+        "400": {$ref: "#/components/responses/Invalid"}
         "401": {$ref: "#/components/responses/NoSecret"}
         "403": {$ref: "#/components/responses/NoRight"}
 
@@ -1403,7 +1427,7 @@ components:
       x-codes: [invalid]
       content: {application/json: {schema: {$ref: "#/components/schemas/Error"}}}
     Compressed:
-      description: The body is compressed, which is not supported.
+      description: The body is compressed or has a `Content-Encoding`, which is not supported.
       x-codes: [invalid]
       headers:
         Accept-Encoding: {schema: {type: string}}
@@ -1438,8 +1462,9 @@ components:
     Message: {type: string, description: A human-readable message.}
     Value:
       description: >-
-        Any JSON value, including `null`, by default up to 1 MiB. It is returned as the same text, minus insignificant
-        white space. Bytes have the form `{"$bytes":"BASE64","content-type":"TYPE"}`, and count with their decoded size.
+        Any JSON value, including `null`, by default up to 1 MiB. A write accepts up to 500 levels of nesting. It is
+        returned as the same text, minus insignificant white space.
+        Bytes have the form `{"$bytes":"BASE64","content-type":"TYPE"}`, and count with their decoded size.
     Token: {type: string, pattern: "^[A-Za-z0-9_-]*$", description: Covers everything that the client has seen up to this response.}
     SentToken: {type: string, description: "The token from the client's last response. It overrides all other tokens, even if it is empty. `null` is ignored."}
     Address: {type: string, description: "`host:port`, with an IPv6 address in brackets."}
@@ -1459,7 +1484,7 @@ components:
         the request is rejected with 503 and has no effect. It cannot be combined with `w=1`.
     ForeignQuorum:
       type: string
-      description: Another database's option for a current read. It counts as `quorum=true`, unless its value is one like `off`, `eventual` or `LOCAL_ONE`.
+      description: Another database's name for `quorum`. It is true if it is empty, `true`, `majority` or `strong`, and false if it is `false`, `off`, `eventual` or `LOCAL_ONE`.
     Committed:
       type: boolean
       description: >-

@@ -1,10 +1,10 @@
 package httpnode
 
 import (
+	"context"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -16,7 +16,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
@@ -109,102 +108,90 @@ func TestDescribedCodes(t *testing.T) {
 	sameNames(t, "codes of responses", used, actual)
 }
 
-// queryReaders returns, for each operation that has query parameters, a function that reports whether it accepts a
-// parameter.
-func queryReaders(t *testing.T) map[string]func(query string) bool {
+// TestDescribedOptions sends each operation the names that any form has or any operation describes, as parameters and
+// as fields. It must reject those, and only those, that it does not describe.
+func TestDescribedOptions(t *testing.T) {
+	operations := loadSpec(t).operations()
+	names := slices.Concat(putForm.parameters, putForm.fields, postForm.fields, []string{"nonsense"})
+	for _, o := range operations {
+		names = slices.Concat(names, o.queryParameters(""), o.bodyFields())
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
 	node := realNode(t, Config{}).Handler()
-	onKey := func(op wire.Op) func(string) bool {
-		return func(query string) bool {
-			asked := requestOptions{op: op}
-			asked.parseQuery(query)
-			return !reflect.DeepEqual(asked, requestOptions{op: op}) && !strings.Contains(asked.problem, "is not supported") &&
-				!strings.Contains(asked.problem, "is not a parameter")
-		}
-	}
-	return map[string]func(string) bool{
-		"getKey": onKey(wire.OpGet), "putKey": onKey(wire.OpPut), "deleteKey": onKey(wire.OpDelete),
-		"getBytes": onKey(wire.OpGet), "putBytes": onKey(wire.OpPut), "postBytes": onKey(wire.OpPut), "deleteBytes": onKey(wire.OpDelete),
-		"changeKey": onKey(wire.OpChange),
-		"changeKeys": func(query string) bool { // each change has its own ttl and conditions
-			name, _, _ := strings.Cut(query, "=")
-			return onKey(wire.OpChange)(query) && !slices.Contains([]optionKind{optTTL, optKeepTTL, optRevision}, optionKindOf(name))
-		},
-		"discardSetAside": func(query string) bool {
-			values, err := url.ParseQuery(query)
-			return err == nil && forceParameter(values) != ""
-		},
-		"getSnapshot": func(query string) bool {
-			return snapshotKeyPrefix(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody), nil) != ""
-		},
-		"getMetrics": func(query string) bool {
-			// promhttp parses this query, so only names like its own are worth a scrape. The value selects no metric.
-			return strings.HasPrefix(query, "name") && do(node, http.MethodGet, metricsPath+"?"+query, "").Body.Len() == 0
-		},
-		"readKeys": func(query string) bool {
-			var opts requestOptions
-			opts.parseReadQuery(query)
-			return !strings.Contains(opts.problem, "is not a parameter")
-		},
-		"listKeys page": func(query string) bool {
-			_, problem := parsePageQuery(query)
-			return !strings.Contains(problem, "is not a parameter")
-		},
-		"watchKeys": func(query string) bool {
-			_, problem := parseWatchQuery(httptest.NewRequest(http.MethodPost, "/?"+query, http.NoBody))
-			return !strings.Contains(problem, "is not a parameter")
-		},
-		"listKeys stream": func(query string) bool {
-			_, problem := parseWatchQuery(httptest.NewRequest(http.MethodGet, "/?"+query, http.NoBody))
-			return !strings.Contains(problem, "is not a parameter")
-		},
-	}
-}
-
-// TestDescribedParameters finds the actual parameters by passing every string literal of the package to the query
-// parsers.
-func TestDescribedParameters(t *testing.T) {
-	candidates := map[string]bool{"name[]": true} // promhttp has this literal
-	inspectSource(t, func(file string, n ast.Node) {
-		candidates[textOf(n)] = true
-		if s, ok := n.(*ast.SelectorExpr); ok && !slices.Contains([]string{"request_options.go", "listing_handler.go", "read_handler.go", "set_aside.go", "snapshot_handler.go", "watch_handler.go"}, file) {
-			ofURL, _ := s.X.(*ast.SelectorExpr)
-			if ofURL != nil && ofURL.Sel.Name == "URL" && strings.HasSuffix(s.Sel.Name, "Query") || s.Sel.Name == "FormValue" {
-				t.Errorf("%s reads a query: add it to queryReaders, and to this list", file)
-			}
-		}
-	})
-	spelling := strings.NewReplacer("-", "", "_", "") // as in optionKinds
-	readers := queryReaders(t)
-	for _, o := range loadSpec(t).operations() {
-		id, forms := o.text("operationId"), []string{""}
+	for _, o := range operations {
+		id := o.text("operationId")
+		path := regexp.MustCompile(`\{\w+\}`).ReplaceAllString(o.path, "1")
+		forms := []string{""}
 		if id == "listKeys" {
 			forms = []string{"page", "stream"}
 		}
 		for _, form := range forms {
-			what := strings.TrimSpace(id + " " + form)
-			understands := func(name string) bool {
-				if name == "previous" { // it has no other value
-					return readers[what] != nil && readers[what]("previous=true")
+			accepts := func(name, query, body string) bool {
+				ctx, cancel := context.WithCancel(t.Context())
+				cancel() // so that a stream ends
+				r := httptest.NewRequestWithContext(ctx, o.method, "http://localhost"+path+query, strings.NewReader(body))
+				if form == "stream" {
+					r.Header.Set("Accept", "text/event-stream")
 				}
-				return readers[what] != nil && readers[what](url.QueryEscape(name)+"="+sessionAsCookie)
+				w := httptest.NewRecorder()
+				node.ServeHTTP(w, r)
+				rejection := regexp.MustCompile(`\b` + regexp.QuoteMeta(name) + `(\\")? (is not a (parameter|field)|belongs in)`)
+				return w.Code != http.StatusBadRequest || !rejection.Match(w.Body.Bytes())
 			}
-			var described, actual []string
-			for _, p := range o.parameters {
-				if name, only := p.text("name"), p.text("x-only"); p.text("in") == "query" && (only == "" || only == form) {
-					described = append(described, spelling.Replace(name))
-					if !understands(name) {
-						t.Errorf("%s does not understand %s", what, name)
-					}
+			var parameters, fields []string
+			for _, name := range names {
+				if accepts(name, "?"+url.QueryEscape(name)+"=x", "") {
+					parameters = append(parameters, name)
+				}
+				if accepts(name, "", `{"`+name+`":null}`) {
+					fields = append(fields, name)
 				}
 			}
-			for _, name := range slices.Sorted(maps.Keys(candidates)) {
-				if understands(name) {
-					actual = append(actual, spelling.Replace(strings.ToLower(name)))
-				}
+			sameNames(t, "parameters of "+id+" "+form, o.queryParameters(form), parameters)
+			if accepts("_", "?_=1", "") != (o.method == http.MethodGet) {
+				t.Errorf("%s %s: only a GET must accept the parameter _", id, form)
 			}
-			sameNames(t, "parameters of "+what, described, actual)
+			switch id {
+			case "putBytes", "postBytes": // the body is the value
+			case "previewClusterChange", "startClusterChange": // the fields depend on the action
+			default:
+				described := o.bodyFields()
+				if id != "releaseStreams" {
+					described = append(described, tokenOption)
+				}
+				if strings.HasPrefix(o.path, "/key-value-store/") || strings.HasPrefix(o.path, bytesPathPrefix) || form == "page" {
+					described = append(described, optionsOfBodiless(o, form)...)
+				}
+				sameNames(t, "fields of "+id+" "+form, described, fields)
+			}
 		}
 	}
+}
+
+// optionsOfBodiless returns the parameters that a GET or DELETE also accepts as fields. OpenAPI gives those no body.
+func optionsOfBodiless(o *specOperation, form string) []string {
+	if o.at("requestBody") != nil {
+		return nil
+	}
+	return slices.DeleteFunc(o.queryParameters(form), func(name string) bool {
+		isSynonym := slices.Contains(quorumSynonyms, name)
+		return !isSynonym && !slices.Contains(caselessOptions[:], name)
+	})
+}
+
+// queryParameters returns the names of the query parameters of one form of the operation, or of all if form is "".
+func (o *specOperation) queryParameters(form string) (names []string) {
+	for _, p := range o.parameters {
+		if only := p.text("x-only"); p.text("in") == "query" && (only == "" || form == "" || only == form) {
+			names = append(names, p.text("name"))
+		}
+	}
+	return names
+}
+
+func (o *specOperation) bodyFields() []string {
+	return o.at("requestBody", "content", "application/json", "schema", "properties").names()
 }
 
 // TestDescribedStatus covers the status fields that appear only occasionally.

@@ -150,7 +150,13 @@ func (c *conformance) askEverything(h http.Handler, wanted func(*specOperation) 
 	for _, o := range c.operations {
 		if wanted(o) {
 			path := strings.NewReplacer("{key}", "a", "{id}", "1").Replace(o.path)
-			w := do(h, o.method, path, `{"value":1,"socket-address":"a:1","shard-count":1}`, header...)
+			body := ""
+			for name, value := range map[string]string{"value": "1", "socket-address": `"a:1"`, "shard-count": "1"} {
+				if slices.Contains(o.bodyFields(), name) {
+					body = `{"` + name + `":` + value + `}`
+				}
+			}
+			w := do(h, o.method, path, body, header...)
 			c.check(httptest.NewRequest(o.method, path, http.NoBody), w.Code, w.Header(), w.Body.Bytes())
 		}
 	}

@@ -55,16 +55,16 @@ func (k *keyHandler) serveTransaction(w http.ResponseWriter, r *http.Request, _ 
 func (k *keyHandler) parsePost(w http.ResponseWriter, r *http.Request, req *keyRequest) bool {
 	b := k.newBodyBuffer()
 	defer b.release()
-	opts := requestOptions{op: wire.OpChange}
+	opts := requestOptions{op: wire.OpChange, form: &postForm}
 	d := parsedChange{opts: &opts, Change: wire.Change{Key: req.request.Key}}
 	err := b.readJSONObject(r, k.bodyLimit(), &req.memory, changeEstimator, func(name []byte, value jsonSpan) {
 		switch {
 		case opts.problem != "":
 		case d.parseOperationField(string(name), value), d.parseQueueField(name, value):
-		case optionKindOf(name) != optUnknown:
-			opts.parseBodyField(name, value)
+		case string(name) == "value":
+			opts.recordError(`"value" is not a field of a POST: ` + keyActionsHint)
 		default:
-			opts.recordError("%.100q is not a field of a POST: "+keyActionsHint, name)
+			opts.parseBodyField(name, value)
 		}
 	})
 	if err != nil {
@@ -87,18 +87,14 @@ func (k *keyHandler) parsePost(w http.ResponseWriter, r *http.Request, req *keyR
 func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, req *keyRequest) bool {
 	b := k.newBodyBuffer()
 	defer b.release()
-	opts := requestOptions{op: wire.OpChange}
+	opts := requestOptions{op: wire.OpChange, form: &transactionForm}
 	var list jsonSpan
 	keys := wire.MaxChanges * int64(len(`\u0000`)*k.maxKeyLength)
 	limit := k.bodyLimit() + int64(k.maxValueSize) + keys // room for one more value, for if-value
 	err := b.readJSONObject(r, limit, &req.memory, changeEstimator, func(name []byte, value jsonSpan) {
-		switch m := optionKindOf(name); {
-		case opts.problem != "":
-		case string(name) == "changes":
+		if string(name) == "changes" {
 			list = value
-		case m == optUnknown || m == optCondition:
-			opts.recordError("%.100q is not a field of a transaction; the fields are changes, causal-metadata, w, quorum and until", name)
-		default:
+		} else {
 			opts.parseBodyField(name, value)
 		}
 	})
@@ -110,13 +106,6 @@ func (k *keyHandler) parseTransaction(w http.ResponseWriter, r *http.Request, re
 		opts.recordError("The headers If-Match and If-None-Match do not apply to a transaction; set if-match or if-none-match on a change")
 	}
 	opts.parseQueryAndHeaders(k.engine, r, &req.request, &req.session)
-	if opts.ttl != 0 {
-		opts.recordError("ttl does not apply to a whole transaction; set it on a change")
-	} else if opts.keepTTL {
-		opts.recordError("keep-ttl does not apply to a whole transaction; set it on a change")
-	} else if opts.revision != 0 {
-		opts.recordError("if-revision does not apply to a whole transaction; set it on a change")
-	}
 	return k.validateAndCopyChanges(w, r, &opts, req, parseChanges(&opts, list, k.maxKeyLength))
 }
 

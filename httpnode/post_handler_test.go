@@ -175,10 +175,10 @@ func TestBadWrites(t *testing.T) {
 	}
 	one := `{"key":"a","value":1}`
 	for body, want := range map[string]string{
-		``: "changes is missing", `{"changes":{}}`: "not an array", list(): "changes has 0 elements", one: `"key" is not a field of a transaction`,
+		``: "changes is missing", `{"changes":{}}`: "not an array", list(): "changes has 0 elements", one: `"key" is not a field`,
 		list(strings.Repeat(one+",", 128) + one):        "changes has 129 elements",
-		`{"ttl":1,"changes":[` + one + `]}`:             "set it on a change",
-		`{"if-match":"*","changes":[` + one + `]}`:      `"if-match" is not a field of a transaction`,
+		`{"ttl":1,"changes":[` + one + `]}`:             `"ttl" is not a field`,
+		`{"if-match":"*","changes":[` + one + `]}`:      `"if-match" is not a field`,
 		`{"causal-metadata":1,"changes":[` + one + `]}`: wrongMetadataMessage,
 	} {
 		refused(400, want, "POST", listingPath, body)
@@ -186,9 +186,9 @@ func TestBadWrites(t *testing.T) {
 	refused(400, "do not apply to a transaction", "POST", listingPath, list(one), ifNoneMatch, "*")
 	refused(400, "Action is missing", "POST", keyX, ``)
 	refused(400, "PUT to write a value", "POST", keyX, `{"value":1}`)
-	refused(400, "use the header If-Match", "POST", keyX, `{"add":1,"if-match":"*"}`)
-	refused(400, "use the header If-Match", "PUT", keyX, `{"value":1,"if-lease":7}`)
-	refused(400, `"min" is not a parameter`, "POST", keyX+"?min=0", `{"add":-1}`)
+	refused(400, `"if-match" is not a field`, "POST", keyX, `{"add":1,"if-match":"*"}`)
+	refused(400, `"if-lease" is not a field`, "PUT", keyX, `{"value":1,"if-lease":7}`)
+	refused(400, `"min" belongs in the body`, "POST", keyX+"?min=0", `{"add":-1}`)
 	refused(400, "can never hold", "POST", keyX, `{"lease":1,"ttl":1}`, ifMatch, "*")
 	refused(400, "Key is too long", "POST", keyX+strings.Repeat("k", 20), `{"add":1}`)
 	refused(404, "Key is missing", "POST", keyPathPrefix, `{"add":1}`)

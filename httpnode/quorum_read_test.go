@@ -47,9 +47,6 @@ func TestQuorumReadsAtIsolatedNode(t *testing.T) {
 			{key, `{"quorum":true}`},
 			{key + "?consistent"},
 			{key + "?consistency=strong"},
-			{key + "?r=quorum"},
-			{key, `{"ConsistentRead":true}`},
-			{key, `{"readConcern":{"level":"linearizable"}}`},
 			{listingPath + "?key=k&key=missing&quorum=true"},
 			{listingPath + "?prefix=k&values=true&quorum=true"},
 		} {
@@ -60,7 +57,7 @@ func TestQuorumReadsAtIsolatedNode(t *testing.T) {
 		follower.wantResponse(t, "GET", key+"2?quorum=true", "", http.StatusNotFound, `"committed":true`)
 		isolated.wantResponse(t, "PUT", key+"?quorum=true", `{"value":1}`, http.StatusServiceUnavailable, `"needs":"quorum","shard-id":"1"`)
 
-		for _, path := range []string{key, key + "?quorum=false", key + "?consistency=eventual", key + "?consistent=0", key + "?r=42", listingPath + "?key=k", listingPath + "?values=true"} {
+		for _, path := range []string{key, key + "?quorum=false", key + "?consistency=eventual", listingPath + "?key=k", listingPath + "?values=true"} {
 			if got := isolated.wantResponse(t, "GET", path, "", http.StatusOK, `"old"`).Get(quorumHeader); got != "none" {
 				t.Errorf("GET %s at the isolated node: %s is %q", path, quorumHeader, got)
 			}

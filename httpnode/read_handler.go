@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -45,26 +43,20 @@ func (h *listHandler) serveRead(w http.ResponseWriter, r *http.Request, _ httpro
 func (h *listHandler) parseRead(w http.ResponseWriter, r *http.Request, req *readRequest) bool {
 	b := h.newBodyBuffer()
 	defer b.release()
-	var opts requestOptions
+	opts := requestOptions{form: &readForm}
 	var list jsonSpan
 	err := b.readJSONObject(r, maxReadBodyBytes, &req.memory, readEstimator, func(name []byte, value jsonSpan) {
-		switch {
-		case opts.problem != "":
-		case string(name) == "keys":
+		if string(name) == "keys" {
 			list = value
-		case string(name) == "causal-metadata":
-			opts.token = value
-		case string(name) != "quorum":
-			opts.recordError("%.100q is not a field of a read; the fields are keys, causal-metadata and quorum", name)
-		case !value.isNull():
-			opts.setQuorum(strings.Trim(string(value.text), `"`))
+		} else {
+			opts.parseBodyField(name, value)
 		}
 	})
 	if err != nil {
 		writeBodyError(w, r, err)
 		return false
 	}
-	opts.parseReadQuery(r.URL.RawQuery)
+	opts.parseQuery(r)
 	req.tokens, req.query.quorum = opts.readTokens(h.engine, r, &req.session), opts.quorum
 	if opts.problem == "" {
 		req.query.Keys, opts.problem = parseKeyList(list)
@@ -73,28 +65,6 @@ func (h *listHandler) parseRead(w http.ResponseWriter, r *http.Request, req *rea
 		opts.problem = req.query.prepareKeys()
 	}
 	return opts.validateOrSendError(w, r)
-}
-
-// parseReadQuery parses the query of a POST to readPath.
-func (opts *requestOptions) parseReadQuery(raw string) {
-	parameters, err := url.ParseQuery(raw)
-	if err != nil {
-		opts.recordError(malformedQueryFormat, err)
-	}
-	for name, texts := range parameters {
-		for _, text := range texts {
-			switch {
-			case name == "causal-metadata":
-				opts.tokens = append(append(opts.tokens, ','), text...)
-			case name == "quorum":
-				opts.setQuorum(text)
-			case name == sessionParameter && text == sessionAsCookie:
-				opts.cookie = true
-			case opts.problem == "":
-				opts.recordError("%.100q is not a parameter of a read; the parameters are quorum, causal-metadata and session=cookie", name)
-			}
-		}
-	}
 }
 
 // parseKeyList parses the field "keys" of a read.

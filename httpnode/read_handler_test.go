@@ -44,18 +44,6 @@ func TestReadOfManyKeys(t *testing.T) {
 	}
 }
 
-// A listing must not silently ignore a request for a consistent read in its body.
-func TestQuorumInBodyOfListing(t *testing.T) {
-	h := realNode(t, Config{}).Handler()
-	for _, query := range []string{"", "?key=a"} {
-		for body, want := range map[string]string{`{"quorum":true}`: `"committed":true`, `{"quorum":1}`: `"committed":true`, `{"consistent":true}`: `"committed":true`} {
-			if w := do(h, "GET", listingPath+query, body); !strings.Contains(w.Body.String(), want) {
-				t.Errorf("%s %s: %d %s, want %s", query, body, w.Code, w.Body, want)
-			}
-		}
-	}
-}
-
 func TestPermissionsOfRead(t *testing.T) {
 	secret := auth.NewSecret()
 	line := "app " + auth.HashSecret(secret)

@@ -1,6 +1,7 @@
 package httpnode
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -83,21 +84,20 @@ func (k *keyHandler) serveRelease(w http.ResponseWriter, r *http.Request, _ http
 func (k *keyHandler) parseRelease(w http.ResponseWriter, r *http.Request, req *keyRequest) bool {
 	b := k.newBodyBuffer()
 	defer b.release()
-	var opts requestOptions
+	opts := requestOptions{form: &releaseForm}
 	var streams jsonSpan
 	err := b.readJSONObject(r, maxReleaseBodyBytes, &req.memory, releaseEstimator, func(name []byte, value jsonSpan) {
-		switch {
-		case opts.problem != "":
-		case string(name) == "streams":
+		if string(name) == "streams" {
 			streams = value
-		default:
-			opts.recordError("%.100q is not a field of a release; the only field is streams", name)
+		} else {
+			opts.parseBodyField(name, value)
 		}
 	})
 	if err != nil {
 		writeBodyError(w, r, err)
 		return false
 	}
+	opts.parseQuery(r)
 	opts.parseDeadline(r.Header[deadlineHeader]) // a proxy that has dropped the deadlines of the writes drops this one too
 	req.Deadline = opts.deadline
 	if opts.problem == "" {
@@ -120,10 +120,12 @@ func parseStreamList(list jsonSpan) (releases []wire.StreamRelease, problem stri
 			Slot     *shard.Slot
 			Checksum *uint64 `json:",string"`
 		}
-		err := json.Unmarshal(text, &stream)
+		decoder := json.NewDecoder(bytes.NewReader(text))
+		decoder.DisallowUnknownFields()
+		err := decoder.Decode(&stream)
 		isComplete := err == nil && stream.Slot != nil && stream.Checksum != nil
 		if !isComplete || *stream.Slot >= shard.Slots || hidden.StreamCallOf(stream.Key).End == 0 {
-			return nil, fmt.Sprintf("streams[%d] is %.100s; it needs a key of the form %sNAME-END.N, a slot below %d, "+
+			return nil, fmt.Sprintf("streams[%d] is %.100s; it must have only a key of the form %sNAME-END.N, a slot below %d, "+
 				"and a checksum as a decimal string",
 				len(releases), text, wire.StreamIDPrefix, shard.Slots)
 		}

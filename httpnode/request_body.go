@@ -2,6 +2,7 @@ package httpnode
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -13,14 +14,14 @@ import (
 
 // Errors from reading a request body. writeBodyError maps them to responses.
 var (
-	errBodyTooLarge   = errors.New("httpnode: body is too large")
-	errBodyBusy       = errors.New("httpnode: too many large requests are in progress; try again later")
-	errBodyTruncated  = errors.New("httpnode: body ended unexpectedly")
-	errBodyCompressed = errors.New("httpnode: body is compressed; send it uncompressed, without Content-Encoding")
+	errBodyTooLarge  = errors.New("httpnode: body is too large")
+	errBodyBusy      = errors.New("httpnode: too many large requests are in progress; try again later")
+	errBodyTruncated = errors.New("httpnode: body ended unexpectedly")
+	errBodyEncoded   = errors.New("send it uncompressed, without Content-Encoding")
 )
 
 // bodyOverhead is the number of bytes that a request body may have in addition to its value, for white space,
-// causal-metadata and unknown JSON fields.
+// causal-metadata and options.
 const bodyOverhead = 64 << 10
 
 // maxDiscardedBytes limits how much of an oversized body is read and discarded. Without draining, a client that is
@@ -70,12 +71,22 @@ func (b *bodyBuffer) readAll(r *http.Request, limit int64) error {
 			return b.discardRest(r, errBodyTooLarge)
 		}
 		if err == io.EOF {
-			return nil
+			return checkContentEncoding(r)
 		}
 		if err != nil {
 			return errBodyTruncated
 		}
 	}
+}
+
+// checkContentEncoding returns an error if the body of r has a Content-Encoding. Nodes neither decode nor store one.
+func checkContentEncoding(r *http.Request) error {
+	for _, encoding := range r.Header["Content-Encoding"] {
+		if encoding != "" && !strings.EqualFold(encoding, "identity") {
+			return fmt.Errorf("httpnode: body has the encoding %.100q; %w", encoding, errBodyEncoded)
+		}
+	}
+	return nil
 }
 
 // grow enlarges the buffer, which is full. It returns false if the memory budget does not allow that.
@@ -119,14 +130,22 @@ func (b *bodyBuffer) discardRest(r *http.Request, reason error) error {
 }
 
 // readBodyField reads a body that is a JSON object and returns a copy of the named field. An empty body has no
-// fields. If the body is invalid, readBodyField writes an error response and returns false.
+// fields. The only other field may be causal-metadata, which clients of the original API send with every request. If the
+// body is invalid, readBodyField writes an error response and returns false.
 func (a *clientAPI) readBodyField(w http.ResponseWriter, r *http.Request, limit int64, name string) (found jsonSpan, ok bool) {
 	decoded := a.decoded.NewReservation()
 	defer decoded.Release()
 	b := a.newBodyBuffer()
 	defer b.release()
-	err := b.readJSONObject(r, limit, &decoded, plainRequestEstimator, captureJSONMember(name, &found))
-	if err != nil {
+	var unknown error
+	err := b.readJSONObject(r, limit, &decoded, plainRequestEstimator, func(field []byte, value jsonSpan) {
+		if string(field) == name {
+			found = value
+		} else if unknown == nil && !strings.EqualFold(string(field), tokenOption) {
+			unknown = errors.New(explainUnknownName("field", string(field), []string{name}))
+		}
+	})
+	if err = cmp.Or(err, unknown); err != nil {
 		writeBodyError(w, r, err)
 	}
 	return jsonSpan{text: found.compactCopy()}, err == nil
@@ -143,28 +162,28 @@ func (b *bodyBuffer) readJSONObject(
 	if err := b.readAll(r, limit); err != nil {
 		return err
 	}
-	if len(bytes.TrimLeft(bytes.TrimPrefix(*b.buf, byteOrderMark), " \n\t\r")) == 0 {
+	if len(trimBodyStart(*b.buf)) == 0 {
 		return nil
 	}
 	if !decoded.GrowOrWait(r.Context(), estimator.estimateBody(*b.buf), memoryTimeout) {
 		return errBodyBusy
 	}
 	if err := scanJSONObject(*b.buf, visit); err != nil {
-		if isCompressed(r, *b.buf) {
-			return errBodyCompressed
+		if isCompressed(*b.buf) {
+			return fmt.Errorf("httpnode: body is compressed; %w", errBodyEncoded)
 		}
 		return fmt.Errorf("httpnode: body is not a valid JSON object: %w", err)
 	}
 	return nil
 }
 
-// isCompressed reports whether a body that failed to parse as JSON is compressed. Content-Encoding is not trusted by
-// itself, because some clients put a character set there.
-func isCompressed(r *http.Request, body []byte) bool {
-	switch strings.ToLower(r.Header.Get("Content-Encoding")) {
-	case "gzip", "x-gzip", "compress", "x-compress", "deflate", "br", "zstd":
-		return true
-	}
+// trimBodyStart returns body without a leading byte order mark and white space.
+func trimBodyStart(body []byte) []byte {
+	return bytes.TrimLeft(bytes.TrimPrefix(body, byteOrderMark), " \n\t\r")
+}
+
+// isCompressed reports whether a body that failed to parse as JSON is compressed.
+func isCompressed(body []byte) bool {
 	return bytes.HasPrefix(body, []byte("\x1f\x8b")) || bytes.HasPrefix(body, []byte("\x28\xb5\x2f\xfd")) // gzip, zstd
 }
 
@@ -173,7 +192,7 @@ func writeBodyError(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.Is(err, errBodyTooLarge):
 		writeError(w, r, http.StatusRequestEntityTooLarge, errorTextForClient(err))
-	case errors.Is(err, errBodyCompressed):
+	case errors.Is(err, errBodyEncoded):
 		w.Header()["Accept-Encoding"] = []string{"identity"}
 		writeError(w, r, http.StatusUnsupportedMediaType, errorTextForClient(err))
 	case errors.Is(err, errBodyBusy):

@@ -9,8 +9,7 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// TestEncodedBody sends compressed bodies and byte order marks. Content-Encoding is ignored if the body is valid
-// JSON.
+// TestEncodedBody sends compressed bodies and byte order marks.
 func TestEncodedBody(t *testing.T) {
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
@@ -22,19 +21,19 @@ func TestEncodedBody(t *testing.T) {
 	}
 	var asked []core.Request
 	n := fakeNode(t, respondingMachine(core.Response{Status: wire.StatusCreated, Shard: 1}, &asked), Config{})
-	const compressed = "Body is compressed; send it uncompressed, without Content-Encoding"
+	const advice = "; send it uncompressed, without Content-Encoding"
+	const compressed = "Body is compressed" + advice
 	for _, test := range []struct {
 		name, body, encoding string
 		status               int
 		error                string
 	}{
-		{"gzip", packed.String(), "gzip", 415, compressed},
+		{"gzip", packed.String(), "gzip", 415, `Body has the encoding \"gzip\"` + advice},
 		{"gzip that no header names", packed.String(), "", 415, compressed},
 		{"zstd", "\x28\xb5\x2f\xfd\x04", "", 415, compressed},
-		{"what only the header names", "\x0b\x05\x80{\"value\":1}\x03", "br", 415, compressed},
-		{"plain in spite of the header", `{"value":1}`, "utf-8", 201, ""},
+		{"what only the header names", "\x0b\x05\x80{\"value\":1}\x03", "br", 415, `Body has the encoding \"br\"` + advice},
+		{"plain in spite of the header", `{"value":1}`, "utf-8", 415, `Body has the encoding \"utf-8\"` + advice},
 		{"no JSON", `value=1`, "identity", 400, "Body is not a valid JSON object: unexpected character at byte 0"},
-		{"no JSON, with a charset", `value=1`, "UTF-8", 400, "Body is not a valid JSON object: unexpected character at byte 0"},
 		{"byte order mark", "\ufeff{\"value\":1}\r\n", "", 201, ""},
 		{"byte order mark alone", "\ufeff\r\n", "", 400, "Value is missing"},
 	} {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,83 +15,50 @@ import (
 	"github.com/sequitur-kv/sequitur/core/wire"
 )
 
-// Silently ignoring a write option is dangerous: a client could wrongly believe that it holds a lock, that its write
-// was replicated, or that its key will expire. So supported options are recognized in both the body and the query, in
-// any spelling, and known options of other databases are rejected. All other names are ignored, because clients send
-// many unrelated fields.
+// The forms of the requests that requestOptions parses.
+var (
+	getForm = requestForm{
+		parameters: []string{"quorum", tokenOption, sessionParameter},
+		fields:     []string{"quorum", tokenOption},
+	}
+	putForm = requestForm{
+		parameters: []string{"ttl", "keep-ttl", "if-revision", "previous", "w", "quorum", "until", tokenOption, sessionParameter},
+		fields:     []string{"value", "ttl", "keep-ttl", "if-revision", "w", "quorum", "until", tokenOption},
+	}
+	deleteForm = requestForm{
+		parameters: []string{"if-revision", "previous", "w", "quorum", "until", tokenOption, sessionParameter},
+		fields:     []string{"if-revision", "w", "quorum", "until", tokenOption},
+	}
+	postForm = requestForm{
+		parameters: []string{"ttl", "keep-ttl", "if-revision", "w", "quorum", "until", tokenOption, sessionParameter},
+		fields: []string{
+			"add", "min", "max", "insert", "remove", "refresh", "lease", "wait", "leave", "touch",
+			"ttl", "keep-ttl", "if-revision", "w", "quorum", "until", tokenOption,
+		},
+	}
+	transactionForm = requestForm{
+		parameters: []string{"w", "quorum", "until", tokenOption, sessionParameter},
+		fields:     []string{"changes", "w", "quorum", "until", tokenOption},
+	}
+	readForm    = requestForm{parameters: getForm.parameters, fields: []string{"keys", "quorum", tokenOption}}
+	releaseForm = requestForm{fields: []string{"streams"}}
 
-// optionKind classifies the name of a body field or query parameter.
-type optionKind uint8
-
-const (
-	optUnknown      optionKind = iota // safe to ignore
-	optMetadata                       // causal-metadata
-	optWriteConcern                   // w
-	optUntil                          // until
-	optQuorum                         // quorum
-	optRevision                       // if-revision
-	optTTL                            // ttl
-	optKeepTTL                        // keep-ttl
-	optCondition                      // another store's name for a condition
-	optForeignW                       // another store's name for the write concern
-	optForeignTTL                     // another store's name for ttl
+	// Listings and watches parse their own queries.
+	listingForm   = requestForm{fields: getForm.fields}
+	watchForm     = requestForm{fields: []string{tokenOption}}
+	watchKeysForm = requestForm{fields: []string{"keys", tokenOption}}
 )
 
-// optionKinds maps normalized names of request options to their kinds. It includes the option names of other databases,
-// such as Redis, only if their meaning is unambiguous.
-var optionKinds = map[string]optionKind{
-	"causalmetadata": optMetadata, "w": optWriteConcern, "ttl": optTTL, "keepttl": optKeepTTL, "until": optUntil, "quorum": optQuorum,
-	"ifrevision": optRevision,
-
-	"nx": optCondition, "xx": optCondition, "cas": optCondition, "acquire": optCondition,
-	"ifabsent": optCondition, "ifnotexists": optCondition, "ifnotexist": optCondition, "putifabsent": optCondition, "onlyifabsent": optCondition,
-	"ifexists": optCondition, "ifpresent": optCondition, "ifmatch": optCondition, "ifnonematch": optCondition, "ifunmodifiedsince": optCondition,
-	"ifeq": optCondition, "ifversion": optCondition, "ifgenerationmatch": optCondition, "ifseqno": optCondition,
-	"prevexist": optCondition, "prevvalue": optCondition, "previndex": optCondition, "conditionexpression": optCondition,
-	"ifvalue": optCondition, "iflease": optCondition,
-
-	"writeconcern": optForeignW, "durability": optForeignW, "consistency": optForeignW, "acks": optForeignW, "dw": optForeignW, "pw": optForeignW,
-
-	"ex": optForeignTTL, "px": optForeignTTL, "exat": optForeignTTL, "pxat": optForeignTTL, "pttl": optForeignTTL, "ttlms": optForeignTTL, "ttlseconds": optForeignTTL, "timetolive": optForeignTTL,
-	"expire": optForeignTTL, "expires": optForeignTTL, "expiresat": optForeignTTL, "expireat": optForeignTTL, "expiresin": optForeignTTL, "expirein": optForeignTTL,
-	"expiry": optForeignTTL, "expiration": optForeignTTL, "expirationttl": optForeignTTL,
-	"pexpire": optForeignTTL, "pexpireat": optForeignTTL, "pexpiretime": optForeignTTL,
-}
-
-// maxOptionName is the length of the longest name in optionKinds.
-const maxOptionName = len("conditionexpression")
+// caselessOptions lists the names that may be given in any letter case.
+var caselessOptions = [...]string{tokenOption, "w", "quorum", "until", "ttl", "keep-ttl", "if-revision"}
 
 // unsupportedConditionHeaders lists the conditional headers that are not supported for writes. If-Modified-Since and
 // If-Range are absent because RFC 9110 gives them no meaning for writes.
-var unsupportedConditionHeaders = [...]string{"If-Unmodified-Since", "If"}
+var unsupportedConditionHeaders = [...]string{"If-Unmodified-Since", "If", "If-Revision", revisionHeader}
 
-func optionKindOf[text string | []byte](name text) optionKind {
-	var buf [maxOptionName]byte
-	return optionKinds[string(normalizeOptionName(name, &buf))]
-}
-
-// normalizeOptionName converts name to lower case and removes hyphens and underscores. It returns nil if the result is
-// too long to be in optionKinds.
-func normalizeOptionName[text string | []byte](name text, buf *[maxOptionName]byte) []byte {
-	n := 0
-	for i := range len(name) {
-		c := name[i]
-		switch {
-		case c == '-' || c == '_':
-			continue
-		case n == len(buf):
-			return nil
-		case c >= 'A' && c <= 'Z':
-			c += 'a' - 'A'
-		}
-		buf[n] = c
-		n++
-	}
-	return buf[:n]
-}
-
-// requestOptions holds the value and the options of a request on a key.
+// requestOptions holds the value and the options of a request.
 type requestOptions struct {
+	form      *requestForm
 	op        wire.Op
 	value     jsonSpan
 	token     jsonSpan // causal-metadata from the body
@@ -119,92 +86,88 @@ func (opts *requestOptions) recordError(format string, args ...any) {
 	}
 }
 
-// parseBodyField parses one top-level JSON field of a request body. It ignores an option whose value is null, except
-// if-revision, and an option of another database whose value is false.
+// findOption returns the element of known that name stands for, or "".
+func (opts *requestOptions) findOption(known []string, name string) string {
+	for _, option := range known {
+		if name == option || strings.EqualFold(name, option) && slices.Contains(caselessOptions[:], option) {
+			return option
+		}
+	}
+	if opts.form == &getForm && slices.Contains(quorumSynonyms, name) {
+		return "quorum"
+	}
+	return ""
+}
+
+// parseBodyField parses one top-level JSON field of a request body, unless that is specific to the request, like changes
+// and keys. An option whose value is null counts as absent, except if-revision.
 func (opts *requestOptions) parseBodyField(name []byte, value jsonSpan) {
-	if string(name) == "value" {
+	switch option := opts.findOption(opts.form.fields, string(name)); {
+	case opts.problem != "":
+	case option == "":
+		opts.problem = opts.form.explainField(string(name))
+	case option == "value":
 		opts.value = value
+		opts.checkDepth("value", value, maxValueDepth)
+	case option == tokenOption && opts.token.text != nil:
+		opts.recordError("causal-metadata is given twice")
+	case option == tokenOption:
+		opts.token = value
+	case option == "if-revision": // a client that has got no revision must not write unconditionally
+		opts.parseRevisionField(value)
+	case value.isNull():
+	case value.isString() && option != "ttl":
+		opts.setOption(option, value.stringValue())
+	default:
+		opts.setOption(option, string(value.text))
+	}
+}
+
+// maxValueDepth limits the nesting of a value that is written. Many JSON parsers recurse, and one value that is too deep
+// for them would make a whole listing unreadable. Python's stops at 1,000 levels, less the depth of its caller.
+const maxValueDepth = 500
+
+// checkDepth records an error if the named field has more than limit levels.
+func (opts *requestOptions) checkDepth(name string, value jsonSpan, limit int) {
+	if value.depth > limit {
+		opts.recordError("%s has %d levels of arrays and objects; the limit is %d. Store it as a string or as bytes", name, value.depth, limit)
+	}
+}
+
+// parseQuery parses the query parameters of r.
+func (opts *requestOptions) parseQuery(r *http.Request) {
+	if r.URL.RawQuery == "" {
 		return
 	}
-	switch m := optionKindOf(name); {
-	case m == optUnknown && opts.op.Writes():
-	case m == optMetadata && opts.token.text != nil:
-		opts.recordError("causal-metadata is given twice")
-	case m == optMetadata:
-		opts.token = value
-	case m == optRevision && opts.op.Writes(): // a client that has got no revision must not write unconditionally
-		opts.parseRevisionField(value)
-	case value.isNull(), m > optTTL && string(value.text) == "false":
-	case (m == optWriteConcern || m == optUntil || m == optQuorum || m == optKeepTTL || !opts.op.Writes()) && value.isString():
-		opts.setOption(m, string(name), value.stringValue())
-	default:
-		opts.setOption(m, string(name), string(value.text))
-	}
-}
-
-// parseQuery parses the query parameters. A write with a malformed query is rejected, because the query may contain
-// options.
-func (opts *requestOptions) parseQuery(raw string) {
-	parameters, err := url.ParseQuery(raw)
-	if err != nil && opts.op.Writes() {
-		opts.recordError("The query is malformed, and may contain a write concern")
-	} else if err != nil {
-		opts.findQuorumInMalformedQuery(raw)
-	}
-	opts.cookie = parameters.Get(sessionParameter) == sessionAsCookie
-	opts.previous = opts.op.Writes() && asksForPrevious(raw, parameters)
+	parameters, problem := parseURLQuery(r)
+	opts.problem = cmp.Or(opts.problem, problem)
 	for name, texts := range parameters {
-		m := optionKindOf(name)
-		if m == optUnknown && opts.op == wire.OpChange && name != sessionParameter { // it may be a bound that belongs in the body
-			opts.recordError("%.100q is not a parameter of a POST; the parameters are w, quorum, until, ttl, if-revision, "+
-				"causal-metadata and session", name)
+		option := opts.findOption(opts.form.parameters, name)
+		if option == "" {
+			opts.recordError("%s", opts.form.explainParameter(name))
+			return
 		}
 		for _, text := range texts {
-			if m == optMetadata {
-				opts.tokens = append(append(opts.tokens, ','), text...)
-			} else {
-				opts.setOption(m, name, text)
-			}
+			opts.setOption(option, text)
 		}
 	}
 }
 
-// asksForPrevious reports whether a query requests the replaced value. Applications use "previous" for other purposes
-// too, so a body field and any other value are ignored, even an empty one after "=".
-func asksForPrevious(raw string, parameters url.Values) bool {
-	switch strings.ToLower(parameters.Get("previous")) {
-	case "true", "t", "1", "yes", "y", "on":
-		return true
-	case "":
-		return parameters.Has("previous") && strings.Contains("&"+raw+"&", "&previous&")
-	default:
-		return false
+// parseWriteHeaders parses the idempotency key and the condition of a write, and rejects unsupported conditional headers.
+func (opts *requestOptions) parseWriteHeaders(header http.Header) {
+	when, problem := parseWriteCondition(header)
+	opts.cond = when
+	opts.problem = cmp.Or(opts.problem, problem)
+	if ids := header[idempotencyKeyHeader]; len(ids) > 0 {
+		opts.setIdempotencyKey(ids)
 	}
-}
-
-// parseHeaders parses the idempotency key and the condition of a write, and rejects unsupported conditional headers.
-func (opts *requestOptions) parseHeaders(header http.Header) {
-	if opts.op.Writes() {
-		when, problem := parseWriteCondition(header)
-		opts.cond = when
-		if problem != "" {
-			opts.recordError("%s", problem)
-		}
-		if ids := header[idempotencyKeyHeader]; len(ids) > 0 {
-			opts.setIdempotencyKey(ids)
-		}
-		if values := header[deadlineHeader]; len(values) > 0 {
-			opts.setDeadline(values)
-		}
-		for _, name := range [...]string{"If-Revision", revisionHeader} {
-			if len(header[name]) > 0 {
-				opts.recordError("The request header %s is not supported; put if-revision in the query or the body. Nothing was written", name)
-			}
-		}
+	if values := header[deadlineHeader]; len(values) > 0 {
+		opts.setDeadline(values)
 	}
 	for _, name := range unsupportedConditionHeaders {
 		if len(header[name]) > 0 {
-			opts.setOption(optCondition, name, "")
+			opts.recordError("The request header %s is not supported; use If-Match or If-None-Match, "+
+				"or put if-revision in the query or the body. Nothing was written", name)
 		}
 	}
 }
@@ -212,10 +175,10 @@ func (opts *requestOptions) parseHeaders(header http.Header) {
 // parseQueryAndHeaders parses the query, headers and cookies of r, and sets the tokens, the write concern and
 // the quorum of request. It must be called after the body has been parsed.
 func (opts *requestOptions) parseQueryAndHeaders(e *engine, r *http.Request, request *core.Request, session *cookieSession) {
-	if r.URL.RawQuery != "" {
-		opts.parseQuery(r.URL.RawQuery)
+	opts.parseQuery(r)
+	if opts.op.Writes() {
+		opts.parseWriteHeaders(r.Header)
 	}
-	opts.parseHeaders(r.Header)
 	request.Tokens = opts.readTokens(e, r, session)
 	if e.requireQuorum {
 		opts.quorum, opts.hasCopies = true, opts.copies != core.CopiesOne
@@ -316,31 +279,34 @@ func (opts *requestOptions) setIdempotencyKey(ids []string) {
 	}
 }
 
-// setOption parses and stores one option, or records an error if it is not supported.
-func (opts *requestOptions) setOption(kind optionKind, name, text string) {
-	switch {
-	case !opts.op.Writes():
-		opts.setReadOption(name, text)
-	case kind == optWriteConcern:
+// setOption parses and stores an option that the request's form has.
+func (opts *requestOptions) setOption(option, text string) {
+	switch option {
+	case tokenOption:
+		opts.tokens = append(append(opts.tokens, ','), text...)
+	case sessionParameter:
+		opts.cookie = true
+		if text != sessionAsCookie {
+			opts.recordError("session is %.100q; cookie is expected", text)
+		}
+	case "w":
 		opts.setWriteConcern(text)
-	case kind == optQuorum:
-		opts.setQuorum(text)
-	case kind == optUntil:
+	case "quorum":
+		if opts.form == &getForm {
+			opts.setReadLevel(text)
+		} else {
+			opts.setQuorum(text)
+		}
+	case "until":
 		opts.checkDeadline(text)
-	case kind == optRevision:
+	case "if-revision":
 		opts.setRevision(text)
-	case kind == optCondition:
-		opts.recordError("%.100s is not supported; use the header If-Match or If-None-Match, or if-revision, for a conditional write, "+
-			"and previous=true for the replaced value. Nothing was written", name)
-	case kind == optForeignW:
-		opts.recordError("%.100s is not supported; use quorum=true for a linearizable write, or w=majority or w=all to wait for more replicas. Nothing was written", name)
-	case opts.op == wire.OpDelete:
-	case kind == optTTL:
+	case "ttl":
 		opts.setTTL(text)
-	case kind == optKeepTTL:
-		opts.setKeepTTL(text)
-	case kind == optForeignTTL:
-		opts.recordError("%.100s is not supported; use ttl to set a time to live in seconds. Nothing was written", name)
+	case "keep-ttl":
+		opts.setSwitch(&opts.keepTTL, option, text)
+	case "previous":
+		opts.setSwitch(&opts.previous, option, text)
 	}
 }
 
@@ -378,14 +344,14 @@ func (opts *requestOptions) checkDeadline(text string) {
 	opts.late = opts.late || time.Now().After(until)
 }
 
-// setKeepTTL accepts all the usual spellings of a switch, because release 0.5.0 served writes with any value.
-func (opts *requestOptions) setKeepTTL(text string) {
+// setSwitch sets *on if text turns the named option on, which it does even if it is empty.
+func (opts *requestOptions) setSwitch(on *bool, name, text string) {
 	switch strings.ToLower(text) {
 	case "true", "1", "yes", "on", "":
-		opts.keepTTL = true
+		*on = true
 	case "false", "0", "no", "off":
 	default:
-		opts.recordError("keep-ttl must be true or false, got %.100q", text)
+		opts.recordError("%s must be true or false, got %.100q", name, text)
 	}
 }
 

@@ -31,7 +31,7 @@ type route struct {
 	handle       httprouter.Handle
 }
 
-// routes returns all of the node's routes.
+// routes returns all of the node's routes. The handlers of keys check their own parameters and fields.
 func (n *Node) routes(a *clientAPI) []route {
 	const get, put, del, post = http.MethodGet, http.MethodPut, http.MethodDelete, http.MethodPost
 	const shards = "/key-value-store-shard/"
@@ -58,34 +58,34 @@ func (n *Node) routes(a *clientAPI) []route {
 		{post, watchPath, auth.Read, nil, false, lists.serveWatch}, // likewise
 		{post, releasePath, auth.Write, nil, false, k.serveRelease},
 
-		{get, "/key-value-store-view", auth.Observe, nil, false, a.serveGetView},
-		{put, "/key-value-store-view", auth.Administer, nil, true, a.serveAddNode},
-		{del, "/key-value-store-view", auth.Administer, nil, true, a.serveRemoveNode},
-		{get, shards + "shard-ids", auth.Observe, nil, false, a.serveShardIDs},
-		{get, shards + "node-shard-id", auth.Observe, nil, false, a.serveNodeShardID},
-		{get, shards + "shard-id-members/*id", auth.Observe, nil, false, a.serveShardMembers},
-		{get, shards + "shard-id-key-count/*id", auth.Observe, nil, false, a.serveShardKeyCount},
-		{put, shards + "add-member/*id", auth.Administer, nil, true, a.serveAddShardMember},
-		{get, shards + "reshard", auth.Observe, nil, false, a.serveReshardProgress},
-		{put, shards + "reshard", auth.Administer, nil, true, a.serveReshard},
-		{get, planapi.PlanPath, auth.Observe, nil, false, a.servePlan},
-		{post, planapi.PlanPath, auth.Administer, nil, false, a.servePreview},
-		{post, planapi.ChangePath, auth.Administer, nil, true, a.serveClusterChange},
+		{get, "/key-value-store-view", auth.Observe, nil, false, a.withoutFields(a.serveGetView)},
+		{put, "/key-value-store-view", auth.Administer, nil, true, withParameters(a.serveAddNode)},
+		{del, "/key-value-store-view", auth.Administer, nil, true, withParameters(a.serveRemoveNode)},
+		{get, shards + "shard-ids", auth.Observe, nil, false, a.withoutFields(a.serveShardIDs)},
+		{get, shards + "node-shard-id", auth.Observe, nil, false, a.withoutFields(a.serveNodeShardID)},
+		{get, shards + "shard-id-members/*id", auth.Observe, nil, false, a.withoutFields(a.serveShardMembers)},
+		{get, shards + "shard-id-key-count/*id", auth.Observe, nil, false, a.withoutFields(a.serveShardKeyCount)},
+		{put, shards + "add-member/*id", auth.Administer, nil, true, withParameters(a.serveAddShardMember)},
+		{get, shards + "reshard", auth.Observe, nil, false, a.withoutFields(a.serveReshardProgress)},
+		{put, shards + "reshard", auth.Administer, nil, true, withParameters(a.serveReshard)},
+		{get, planapi.PlanPath, auth.Observe, nil, false, a.withoutFields(a.servePlan)},
+		{post, planapi.PlanPath, auth.Administer, nil, false, withParameters(a.servePreview)},
+		{post, planapi.ChangePath, auth.Administer, nil, true, withParameters(a.serveClusterChange)},
 
-		{get, healthPath, auth.Observe, nil, false, serveHealth},
-		{get, readyPath, auth.Observe, nil, false, n.serveReadiness},
-		{get, startupPath, auth.Observe, nil, false, n.serveStartup},
-		{get, statusPath, auth.Observe, nil, false, n.serveStatus},
-		{get, nodesPath, auth.ListNodes, nil, false, n.serveNodeList},
-		{get, openAPIPath, auth.ListNodes, nil, false, serveOpenAPI},
-		{get, metricsPath, auth.Observe, nil, false, n.newMetricsHandler()},
-		{get, backupPath, auth.Read, nil, true, backups.serveBackup},
-		{post, backupPath, auth.Read, nil, true, newBackupReporter(a).serveBackupReport},
-		{get, snapshotPath, auth.Read, snapshotKeyPrefix, true, snapshots.serveSnapshot},
-		{get, verificationPath, auth.Administer, nil, false, a.serveVerification},
-		{post, verificationPath, auth.Administer, nil, true, a.serveVerification},
-		{get, setAsidePath, auth.Read, nil, true, n.serveSetAsideKeys},
-		{del, setAsidePath, auth.Administer, nil, true, n.serveDiscardSetAside},
+		{get, healthPath, auth.Observe, nil, false, a.withoutFields(serveHealth)},
+		{get, readyPath, auth.Observe, nil, false, a.withoutFields(n.serveReadiness)},
+		{get, startupPath, auth.Observe, nil, false, a.withoutFields(n.serveStartup)},
+		{get, statusPath, auth.Observe, nil, false, a.withoutFields(n.serveStatus)},
+		{get, nodesPath, auth.ListNodes, nil, false, a.withoutFields(n.serveNodeList)},
+		{get, openAPIPath, auth.ListNodes, nil, false, a.withoutFields(serveOpenAPI)},
+		{get, metricsPath, auth.Observe, nil, false, a.withoutFields(n.newMetricsHandler(), "name[]")},
+		{get, backupPath, auth.Read, nil, true, a.withoutFields(backups.serveBackup)},
+		{post, backupPath, auth.Read, nil, true, withParameters(newBackupReporter(a).serveBackupReport)},
+		{get, snapshotPath, auth.Read, snapshotKeyPrefix, true, a.withoutFields(snapshots.serveSnapshot, "prefix")},
+		{get, verificationPath, auth.Administer, nil, false, a.withoutFields(a.serveVerification)},
+		{post, verificationPath, auth.Administer, nil, true, a.withoutFields(a.serveVerification)},
+		{get, setAsidePath, auth.Read, nil, true, a.withoutFields(n.serveSetAsideKeys)},
+		{del, setAsidePath, auth.Administer, nil, true, a.withoutFields(n.serveDiscardSetAside, "force")},
 		{post, peers.Path, auth.Public, nil, false, n.servePeerMessages}, // requirePeerAuthAndTLS authenticates the peer
 	}
 }

@@ -97,7 +97,7 @@ func startClients(t *testing.T, group *load.Group, nodes []*Node) (clients []*lo
 			} else if k%3 == 1 && k > 100 {
 				method = http.MethodGet
 			}
-			status, err := httpStatus(client, method, "http://"+n.Address()+path, `{"value":1}`, "")
+			status, err := httpStatus(client, method, "http://"+n.Address()+path, bodyFor(method), "")
 			if err == nil && status/100 != 2 {
 				return fmt.Errorf("%s %s at %s: status %d", method, path, n.Address(), status)
 			}

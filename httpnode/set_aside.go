@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -122,15 +121,18 @@ func (n *Node) serveSetAsideKeys(w http.ResponseWriter, r *http.Request, _ httpr
 	_, _ = (&deadlineWriter{w, http.NewResponseController(w)}).Write(list) // the client notices a broken connection
 }
 
-func forceParameter(query url.Values) string { return query.Get("force") }
-
 // serveDiscardSetAside deletes the data that the problem data-set-aside describes.
 func (n *Node) serveDiscardSetAside(w http.ResponseWriter, r *http.Request, _ httprouter.Params) {
+	query := r.URL.Query()
+	force := query.Get("force") == "true"
+	if !force && query.Has("force") && query.Get("force") != "false" {
+		writeError(w, r, http.StatusBadRequest, fmt.Sprintf("force is %.100q; true or false is expected", query.Get("force")))
+		return
+	}
 	if err := n.engine.err(); err != nil {
 		rejectWhileNotRunning(w, r, err)
 		return
 	}
-	force := forceParameter(r.URL.Query()) == "true"
 	if !force {
 		if list, err := n.listSetAsideKeys(r.Context()); err != nil || len(list) > 0 {
 			writeError(w, r, http.StatusConflict, "The cluster may still be missing writes, which kvnode set-aside keys lists; "+

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/julienschmidt/httprouter"
 
-	"github.com/sequitur-kv/sequitur/core/wire"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/watch"
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
@@ -43,9 +41,9 @@ type watchQuery struct {
 }
 
 func parseWatchQuery(r *http.Request) (q watchQuery, problem string) {
-	given, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil {
-		return q, fmt.Sprintf(malformedQueryFormat, err)
+	given, problem := parseURLQuery(r)
+	if problem != "" {
+		return q, problem
 	}
 	q.Values = true
 	q.Heartbeat = watchHeartbeat
@@ -104,7 +102,7 @@ func (h *listHandler) serveWatch(w http.ResponseWriter, r *http.Request, _ httpr
 	if r.Method == http.MethodPost {
 		tokens, ok = h.readWatchBody(w, r, &q)
 	} else {
-		tokens, ok = h.readCausalMetadata(w, r, new(cookieSession), &requestOptions{op: wire.OpGet})
+		tokens, ok = h.readCausalMetadata(w, r, new(cookieSession), &requestOptions{form: &watchForm})
 	}
 	if !ok || q.Keys != nil && !h.authorizeKeys(w, r, q.Keys) {
 		return

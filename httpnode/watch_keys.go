@@ -25,16 +25,13 @@ func (h *listHandler) readWatchBody(w http.ResponseWriter, r *http.Request, q *w
 	defer decoded.Release()
 	b := h.newBodyBuffer()
 	defer b.release()
-	var opts requestOptions
+	opts := requestOptions{form: &watchKeysForm}
 	var list jsonSpan
 	err := b.readJSONObject(r, maxReadBodyBytes, &decoded, readEstimator, func(name []byte, value jsonSpan) {
-		switch {
-		case string(name) == "keys":
+		if string(name) == "keys" {
 			list = value
-		case string(name) == "causal-metadata":
-			opts.token = value
-		case opts.problem == "":
-			opts.recordError("%.100q is not a field of a watch; the fields are keys and causal-metadata", name)
+		} else {
+			opts.parseBodyField(name, value)
 		}
 	})
 	if err != nil {

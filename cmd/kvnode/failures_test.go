@@ -93,13 +93,13 @@ func testPeersStopped(t *testing.T, c *cluster) {
 	}
 	c.untilView(t, 0, c.Addresses[0])
 	c.want(t, 0, "GET", keysPath+first, "", 200, `{"message":"Retrieved successfully","causal-metadata":"`+put.Token()+`","value":"alone","shard-id":"1","doesExist":true}`)
-	for _, method := range []string{"GET", "PUT", "DELETE"} {
+	for method, body := range map[string]string{"GET": "", "PUT": `{"value":1}`, "DELETE": ""} {
 		// A node that waits for the shard is slow on every attempt, whereas a busy machine delays only some.
 		const limit, attempts = 100 * time.Millisecond, 20
 		fastest := time.Hour
 		for i := 0; i < attempts && fastest > limit; i++ {
 			begin := time.Now()
-			c.want(t, 0, method, keysPath+second, `{"value":1}`, 503, `{"error":"Shard is down","message":"Error in `+method+`"}`)
+			c.want(t, 0, method, keysPath+second, body, 503, `{"error":"Shard is down","message":"Error in `+method+`"}`)
 			fastest = min(fastest, time.Since(begin))
 		}
 		if fastest > limit {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/internal/test/api"
 	"github.com/sequitur-kv/sequitur/internal/test/tier"
 )
 
@@ -27,7 +28,9 @@ func TestRequestsWithinMaxMemory(t *testing.T) {
 		numbers.WriteString(strconv.Itoa(i) + ",")
 	}
 	distinct := "[" + numbers.String() + "0]"
-	nested := strings.Repeat(`{"a":`, 9990) + "1" + strings.Repeat("}", 9990)
+	nest := func(depth int) string { return strings.Repeat(`{"a":`, depth) + "1" + strings.Repeat("}", depth) }
+	nested := nest(api.MaxValueDepth - 1)
+	tooDeep := nest(9990)
 	for _, burst := range []struct {
 		name               string
 		clients            int
@@ -40,10 +43,13 @@ func TestRequestsWithinMaxMemory(t *testing.T) {
 		{"oversized set", 8, "POST", keysPath + "set", `{"insert":` + distinct + `}`, 409},
 		{"removals", 16, "POST", keysPath + "set", `{"remove":` + distinct + `}`, 200},
 		{"nesting", 64, "PUT", keysPath + "deep", `{"value":` + strings.Repeat(`{"":`, 10_000), 400},
+		{"excessive nesting", 64, "PUT", keysPath + "deep", `{"value":` + tooDeep + `}`, 400},
 		{"nested value", 64, "PUT", keysPath + "deep", `{"value":` + nested + `}`, 200},
 		{"nested condition", 64, "POST", several, `{"changes":[{"key":"deep","if-value":` + nested + `}]}`, 200},
+		{"deeper condition", 64, "POST", several, `{"changes":[{"key":"deep","if-value":` + tooDeep + `}]}`, 412},
 		{"condition on a nested value", 64, "POST", several, `{"changes":[{"key":"deep","if-value":1}]}`, 412},
 		{"nested element", 64, "POST", keysPath + "deep-set", `{"insert":[` + nested + `]}`, 200},
+		{"deeper removal", 64, "POST", keysPath + "deep-set", `{"remove":[` + tooDeep + `]}`, 200},
 		{"large values", 32, "PUT", keysPath + "large", `{"value":"` + strings.Repeat("x", 1_000_000) + `"}`, 200},
 		{"large responses", 32, "GET", several + "?key=large", "", 200},
 	} {

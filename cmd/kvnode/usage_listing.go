@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/sequitur-kv/sequitur/client"
 	"github.com/sequitur-kv/sequitur/internal/base/keylist"
+	"github.com/sequitur-kv/sequitur/internal/deepjson"
 )
 
 const (
@@ -131,7 +131,7 @@ func (l *usageListing) fetch(ctx context.Context, query string) (*usagePage, err
 		return nil, fmt.Errorf("%s %w", node, err)
 	}
 	page := new(usagePage)
-	err = json.Unmarshal(text, page)
+	err = deepjson.Unmarshal(text, page)
 	if response.StatusCode != http.StatusOK {
 		return nil, &pageRejection{rejectionError(node, response.StatusCode, text), response.StatusCode, page.Allowed}
 	}

@@ -20,13 +20,14 @@ func errorCase(method, path, body string, status int, errorText string) Case {
 
 func badPutCases(key string, limits SizeLimits) []Case {
 	var cases []Case
-	for _, body := range []string{``, `{}`, `{"causal-metadata":""}`, `{"Value":1}`} {
+	for _, body := range []string{``, `{}`, `{"causal-metadata":""}`} {
 		cases = append(cases, errorCase("PUT", key, body, 400, "Value is missing"))
 	}
 	for _, body := range []string{
 		`{"value":1`, `value=1`, `[1]`, `"x"`, `null`, `{"value":1}{}`, `{"value":1} x`, `{"value":1,"value":1}`, `{"value":{"a":1,"a":1}}`,
 		`{"value":{"a":1,"a":2}}`, `{"value":01}`, `{"value":'x'}`, `{"value":NaN}`, "{\"value\":\"\xff\"}", `{"value":"\x"}`, `{value:1}`,
 		`{"value":` + strings.Repeat("[", 10_001) + strings.Repeat("]", 10_001) + `}`,
+		`{"value":` + strings.Repeat("[", MaxValueDepth+1) + strings.Repeat("]", MaxValueDepth+1) + `}`, `{"Value":1}`,
 		`{"value":1,"causal-metadata":5}`, `{"value":1,"causal-metadata":{}}`, `{"value":1,"causal-metadata":"nonsense"}`,
 		`{"value":1,"ttl":0}`, `{"value":1,"ttl":-5}`, `{"value":1,"ttl":0.5}`, `{"value":1,"ttl":4294967296}`, `{"value":1,"ttl":"60"}`, `{"value":1,"ttl":true}`,
 	} {
@@ -74,10 +75,10 @@ func unsupportedOptionCases(key string) []Case {
 			Case{Method: "PUT", Path: key, Body: `{"value":1}`, Header: header, Status: 400, Want: ErrorBody("*", "PUT")},
 			Case{Method: "DELETE", Path: key, Header: header, Status: 400, Want: ErrorBody("*", "DELETE")})
 	}
-	for _, query := range []string{"nx=true", "ifAbsent", "ttl=0", "ttl=5s", "ttl=5&TTL=6", "ex=5"} {
+	for _, query := range []string{"nx=true", "ifAbsent", "ttl=0", "ttl=5s", "ttl=5&TTL=6", "ex=5", "qourum=true", "prev_kv=true", "previous=page2"} {
 		cases = append(cases, errorCase("PUT", key+"?"+query, `{"value":1}`, 400, "*"))
 	}
-	for _, member := range []string{`"xx":true`, `"w":"two"`, `"ttl":5,"TTL":6`, `"expires":"2026-01-31T12:00:00Z"`} {
+	for _, member := range []string{`"xx":true`, `"tll":60`, `"previous":true`, `"w":"two"`, `"ttl":5,"TTL":6`, `"expires":"2026-01-31T12:00:00Z"`} {
 		cases = append(cases, errorCase("PUT", key, `{"value":1,`+member+`}`, 400, "*"))
 	}
 	return append(cases, errorCase("PUT", key+"?w=1", `{"value":1,"w":"all"}`, 400, "*"))

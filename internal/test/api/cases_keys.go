@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// MaxValueDepth is the number of levels of arrays and objects that a value may have.
+const MaxValueDepth = 500
+
 // SizeLimits holds a node's configured limits in bytes: the maximum length of a key after URL decoding, and the maximum
 // size of a value's JSON text.
 type SizeLimits struct{ KeyLength, ValueSize int }
@@ -34,7 +37,7 @@ func keyLifecycleCases() []Case {
 		{Method: "DELETE", Path: key, Body: `{"causal-metadata":"{b}"}`, Status: 200, Want: deleted, Save: "c"},
 		{Method: "GET", Path: key, Token: "{c}", Status: 404, Want: MissingKeyBody("GET", "{c}")},
 		{Method: "DELETE", Path: key, Token: "{c}", Status: 404, Want: MissingKeyBody("DELETE", "{c}")},
-		{Method: "PUT", Path: key, Body: `{"value":null,"causal-metadata":"{c}","more":1}`, Status: 201, Want: readded, Save: "d"},
+		{Method: "PUT", Path: key, Body: `{"value":null,"causal-metadata":"{c}"}`, Status: 201, Want: readded, Save: "d"},
 		{Method: "GET", Path: key, Token: "{d}", Status: 200, Want: is("{d}", `null`)},
 		{Method: "PUT", Path: key + "?w=1", Body: `{"value":3}`, Token: "{d}", Status: 200, Want: updated, Save: "e"},
 		{Method: "DELETE", Path: key + "?w=1", Token: "{e}", Status: 200, Want: deleted, Save: "f"},
@@ -57,8 +60,7 @@ func keyLifecycleCases() []Case {
 
 // JSONValueCases returns pairs of test cases that write and read back each kind of JSON value.
 func JSONValueCases(limits SizeLimits) []Case {
-	// encoding/json accepts 10,000 levels of nesting, and the response object around the value takes one of them.
-	deep := min(9999, limits.ValueSize/2)
+	deep := min(MaxValueDepth, limits.ValueSize/2)
 	var cases []Case
 	for i, value := range []string{
 		`null`, `true`, `false`, `0`, `-0.10e+30`, `123456789012345678901234567890.10`, `""`, `"\u0000é😀\ud800\/"`, `[]`, `{}`,

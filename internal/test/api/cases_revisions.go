@@ -104,15 +104,7 @@ func previousValueCases() []Case {
 		swap(largest, "null"),
 		swap(tooLarge, largest),
 		{Method: "DELETE", Path: asking, Status: 409, Want: keyStateError("DELETE", "invalid", "*", tooLarge)},
-		// Release 0.6.0 served this request.
-		{
-			Method: "PUT",
-			Path:   key + "?previous=page2&prev_kv=true",
-			Body:   `{"value":7,"previous":true}`,
-			Status: 200,
-			Want:   committed(updated + `}`),
-			Save:   "c",
-		},
+		{Method: "PUT", Path: key + "?previous=false", Body: `{"value":7}`, Status: 200, Want: committed(updated + `}`), Save: "c"},
 	}, withIdempotentRetry("take", take), []Case{
 		{Method: "DELETE", Path: asking, Status: 404, Want: MissingKeyBody("DELETE", "*")},
 		create,

@@ -129,6 +129,7 @@ var storePolicies = []packagePolicy{
 			"./internal/base/diskcheck", "./internal/base/errno", "./internal/base/keylist", "./internal/base/lines",
 			"./internal/base/logbuf", "./internal/base/steptime", "./internal/base/timestamp", "./internal/planapi",
 			"./internal/migrate", "./internal/recovery", "./internal/version", "./internal/base/words", "./cmd/kvnode/...",
+			"./internal/deepjson",
 		}, terminal...),
 		// Its tests read the alert rules, and simulate a slow disk.
 		testAllow: []string{
@@ -138,6 +139,7 @@ var storePolicies = []packagePolicy{
 	},
 	{packages: "./internal/auth"},
 	{packages: "./internal/migrate", pure: true, allow: []string{"./core/..."}, never: portable},
+	{packages: "./internal/deepjson"},
 	{packages: "./internal/planapi", allow: []string{"./core/view"}},
 	{
 		packages: "./internal/recording",

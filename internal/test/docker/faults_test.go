@@ -219,13 +219,13 @@ func testAlone(t *testing.T, c *cluster) {
 	c.untilView(t, c.urls[0], 1, 2, 3, 4, 5)
 	t.Logf("node 1 was alone in its view %.1f s after the last cut", time.Since(c.since).Seconds())
 	token = c.write(t, c.urls[0], first, "still alone", token)
-	for _, method := range []string{"GET", "PUT", "DELETE"} {
+	for method, body := range map[string]string{"GET": "", "PUT": `{"value":1}`, "DELETE": ""} {
 		// A node that waits for the shard is slow on every attempt, whereas a busy machine delays only some.
 		const limit, attempts = 100 * time.Millisecond, 20
 		fastest := poll.Timeout
 		for i := 0; i < attempts && fastest > limit; i++ {
 			begin := time.Now()
-			a := c.MustSend(t, c.urls[0], method, api.KeysPath+second, `{"value":1}`)
+			a := c.MustSend(t, c.urls[0], method, api.KeysPath+second, body)
 			fastest = min(fastest, time.Since(begin))
 			if a.Status != 503 || a.Members["error"] != "Shard is down" {
 				t.Fatalf("%s of a key whose shard is down: %v", method, a)
