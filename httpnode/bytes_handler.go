@@ -62,18 +62,13 @@ func (b *bodyBuffer) readBytes(r *http.Request, limit int, decoded *budget.Reser
 	if r.Header.Get("Content-Range") != "" {
 		return nil, errBodyPartial
 	}
-	size := budget.BytesToReserve(estimator.perByte * bytesvalue.MaxEncodedLen(len(*b.buf)))
-	mayBeChange := r.Method == http.MethodPost && beginsWithObject(*b.buf)
-	if mayBeChange {
-		size = max(size, estimator.estimateBody(*b.buf))
+	if name := findChangeField(*b.buf); name != "" && r.Method == http.MethodPost {
+		return nil, fmt.Errorf("httpnode: body has the field %q of a change, but this URL would store it as the value; "+
+			"POST it to %s<key>, or use PUT to store it. Nothing was written", name, keyPathPrefix)
 	}
-	if !decoded.GrowOrWait(r.Context(), size, memoryTimeout) {
+	size := estimator.perByte * bytesvalue.MaxEncodedLen(len(*b.buf))
+	if !decoded.GrowOrWait(r.Context(), budget.BytesToReserve(size), memoryTimeout) {
 		return nil, errBodyBusy
-	}
-	if mayBeChange {
-		if err := checkNotChange(*b.buf); err != nil {
-			return nil, err
-		}
 	}
 	contentType := r.Header.Get("Content-Type")
 	if contentType == formType {
@@ -82,19 +77,41 @@ func (b *bodyBuffer) readBytes(r *http.Request, limit int, decoded *budget.Reser
 	return bytesvalue.Encode(*b.buf, contentType)
 }
 
-func beginsWithObject(body []byte) bool { return bytes.HasPrefix(trimBodyStart(body), []byte("{")) }
-
-// checkNotChange returns an error if the body of a POST is meant for the key's other URL, where it would change the
-// value or its time to live. Storing it would destroy the value. Content types do not tell the two apart.
-func checkNotChange(body []byte) (err error) {
-	_ = scanJSONObject(body, func(name []byte, _ jsonSpan) { // the fields before a syntax error count too
-		switch string(name) {
-		case "touch", "ttl", "add", "insert", "remove", "lease", "wait", "leave":
-			err = fmt.Errorf("httpnode: body has the field %q of a change, but this URL would store it as the value; "+
-				"POST it to %s<key>, or use PUT to store it. Nothing was written", name, keyPathPrefix)
+// findChangeField returns the first field of body that marks it as a POST for the key's other URL, or "". Storing such a
+// body would destroy the value that it was meant to change, and content types do not tell it from an upload. Unlike
+// scanJSONObject, it needs no memory, and tolerates syntax errors.
+func findChangeField(body []byte) string {
+	rest, isObject := bytes.CutPrefix(trimBodyStart(body), []byte("{"))
+	start := -1 // of the string that is open
+	for i, depth := 0, 1; isObject && depth > 0 && i < len(rest); i++ {
+		switch c := rest[i]; {
+		case c == '\\':
+			i++
+		case c == '"' && start < 0:
+			start = i + 1
+		case c == '"':
+			isField := depth == 1 && bytes.HasPrefix(trimBodyStart(rest[i+1:]), []byte(":"))
+			if name := rest[start:i]; isField && marksChange(name) {
+				return string(name)
+			}
+			start = -1
+		case start >= 0:
+		case c == '{' || c == '[':
+			depth++
+		case c == '}' || c == ']':
+			depth--
 		}
-	})
-	return err
+	}
+	return ""
+}
+
+func marksChange(field []byte) bool {
+	switch string(field) {
+	case "touch", "ttl", "add", "insert", "remove", "lease", "wait", "leave":
+		return true
+	default:
+		return false
+	}
 }
 
 // writeBytes responds with the bytes that a value holds, or else with its JSON text.

@@ -26,7 +26,7 @@ func TestBytesRoundTrip(t *testing.T) {
 	for _, test := range []struct{ body, sent, returned string }{
 		{"", "", bytesvalue.DefaultType},
 		{"\x1f\x8b\x00", formType, bytesvalue.DefaultType},
-		{`{ "value": 1, "a": {"ttl": 0} }`, "application/json", "application/json"},
+		{`{ "value": "add", "a": {"ttl": 0}, "b": "}\"ttl\":" }`, "application/json", "application/json"},
 		{"é", `text/plain; charset="utf-8"`, `text/plain; charset="utf-8"`},
 		{strings.Repeat("\xff\x00", DefaultMaxValueSize/2), "image/png", "image/png"},
 	} {
@@ -70,7 +70,7 @@ func TestChangeDoesNotReplaceBytes(t *testing.T) {
 	h := n.Handler()
 	for _, change := range []string{
 		`{"touch":true,"ttl":60}`, "\ufeff {\"touch\": true}\n", `{"tuch":true,"ttl":60}`, `{"touch":true,"ttl":60`,
-		`{"w":1,"add":1}`, `{"insert":[1]}`, `{"remove":[1]}`, `{"lease":"a"}`, `{"wait":""}`, `{"leave":"1"}`,
+		`{"a":["}"], "add" :1}`, `{"insert":[1]}`, `{"remove":[1]}`, `{"lease":"a"}`, `{"wait":""}`, `{"leave":"1"}`,
 	} {
 		do(h, "PUT", bytesX, "file")
 		for _, contentType := range []string{"", formType, "application/json", "text/plain;charset=UTF-8"} {

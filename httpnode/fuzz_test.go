@@ -106,7 +106,7 @@ func FuzzHeaders(f *testing.F) {
 	n := realNode(f, Config{})
 	f.Fuzz(func(t *testing.T, id, token, another, contentType, query string) {
 		for _, method := range []string{"PUT", "GET", "DELETE"} {
-			r := httptest.NewRequest(method, "/key-value-store/x", strings.NewReader(`{"value":1}`))
+			r := httptest.NewRequest(method, "/key-value-store/x", strings.NewReader(bodyFor(method)))
 			r.URL.RawQuery = query
 			r.Header[requestIDHeader] = []string{id}
 			r.Header[tokenHeader] = []string{token, another}

@@ -69,6 +69,9 @@ func withParameters(handle httprouter.Handle, names ...string) httprouter.Handle
 			} else if len(texts) > 1 && !strings.HasSuffix(name, "[]") {
 				problem = fmt.Sprintf("%s is given %d times", name, len(texts))
 			}
+			if problem != "" {
+				break
+			}
 		}
 		if problem != "" {
 			writeError(w, r, http.StatusBadRequest, problem)

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/core/hlc"
@@ -102,6 +103,8 @@ func (opts *requestOptions) findOption(known []string, name string) string {
 // parseBodyField parses one top-level JSON field of a request body, unless that is specific to the request, like changes
 // and keys. An option whose value is null counts as absent, except if-revision.
 func (opts *requestOptions) parseBodyField(name []byte, value jsonSpan) {
+	const longestQuoted = 100 * utf8.UTFMax
+	name = name[:min(len(name), longestQuoted)] // a name can fill the body, and is copied below
 	switch option := opts.findOption(opts.form.fields, string(name)); {
 	case opts.problem != "":
 	case option == "":
