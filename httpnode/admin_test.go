@@ -210,7 +210,7 @@ func TestChangeInput(t *testing.T) {
 	}{
 		{"PUT", view, ``, "Socket address is missing", core.Request{}},
 		{"DELETE", view, `{}`, "Socket address is missing", core.Request{}},
-		{"PUT", addMember + "1", `{"address":"f:1"}`, "Socket address is missing", core.Request{}},
+		{"PUT", addMember + "1", `{"causal-metadata":null}`, "Socket address is missing", core.Request{}},
 		{"PUT", view, `{"socket-address":7}`, "Socket address has the wrong type: a string host:port is expected", core.Request{}},
 		{"DELETE", view, `{"socket-address":null}`, "Socket address has the wrong type: a string host:port is expected", core.Request{}},
 		{"PUT", addMember + "x", `{"socket-address":"f"}`, "Socket address is not valid: host:port with a port from 1 to 65535 is expected", core.Request{}},
@@ -219,7 +219,7 @@ func TestChangeInput(t *testing.T) {
 		{"PUT", reshard, `{"shard-count":0}`, "Shard count is not valid: it must be a positive integer", core.Request{}},
 		{"PUT", reshard, `{"shard-count":2.0}`, "Shard count is not valid: it must be a positive integer", core.Request{}},
 
-		{"PUT", view, `{"socket-address":"[::1]:80","x":1}`, "", core.Request{Op: wire.OpInvite, Member: "[::1]:80"}},
+		{"PUT", view, `{"socket-address":"[::1]:80","causal-metadata":""}`, "", core.Request{Op: wire.OpInvite, Member: "[::1]:80"}},
 		{"DELETE", view, `{"socket-address":"f:1"}`, "", core.Request{Op: wire.OpRemove, Member: "f:1"}},
 		{"PUT", addMember + "x", `{"socket-address":"f:1"}`, "", core.Request{Op: wire.OpAddMember, Member: "f:1"}},
 		{"PUT", addMember + "17", `{"socket-address":"f:1"}`, "", core.Request{Op: wire.OpAddMember, Member: "f:1", Shard: 17}},
