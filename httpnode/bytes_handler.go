@@ -78,7 +78,7 @@ func (b *bodyBuffer) readBytes(r *http.Request, limit int, decoded *budget.Reser
 }
 
 // findChangeField returns the first field of body that marks it as a POST for the key's other URL, or "". Storing such a
-// body would destroy the value that it was meant to change, and content types do not tell it from an upload. Unlike
+// body would destroy the value that it was meant to change, and its content type may be that of an upload. Unlike
 // scanJSONObject, it needs no memory, and tolerates syntax errors.
 func findChangeField(body []byte) string {
 	rest, isObject := bytes.CutPrefix(trimBodyStart(body), []byte("{"))

@@ -23,7 +23,7 @@ const (
 // requestForm lists the query parameters and the body fields of one kind of request.
 type requestForm struct{ parameters, fields []string }
 
-// explainParameter returns the error text for a query parameter that the form lacks.
+// explainParameter returns the error text for a query parameter that is not in the form.
 func (f *requestForm) explainParameter(name string) string {
 	if slices.Contains(f.fields, name) {
 		return fmt.Sprintf("%q belongs in the body, not in the query", name)
@@ -31,7 +31,7 @@ func (f *requestForm) explainParameter(name string) string {
 	return explainUnknownName("parameter", name, f.parameters)
 }
 
-// explainField returns the error text for a body field that the form lacks.
+// explainField returns the error text for a body field that is not in the form.
 func (f *requestForm) explainField(name string) string {
 	if slices.Contains(f.parameters, name) {
 		return fmt.Sprintf("%q belongs in the query, not in the body", name)
