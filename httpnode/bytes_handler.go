@@ -59,11 +59,12 @@ func (b *bodyBuffer) readBytes(r *http.Request, limit int, decoded *budget.Reser
 	} else if err != nil {
 		return nil, err
 	}
-	if isCompressed(r, nil) { // a reader would get the bytes without their Content-Encoding
-		return nil, errBodyCompressed
-	}
 	if r.Header.Get("Content-Range") != "" {
 		return nil, errBodyPartial
+	}
+	if name := findChangeField(*b.buf); name != "" && r.Method == http.MethodPost {
+		return nil, fmt.Errorf("httpnode: body has the field %q of a change, but this URL would store it as the value; "+
+			"POST it to %s<key>, or use PUT to store it. Nothing was written", name, keyPathPrefix)
 	}
 	size := estimator.perByte * bytesvalue.MaxEncodedLen(len(*b.buf))
 	if !decoded.GrowOrWait(r.Context(), budget.BytesToReserve(size), memoryTimeout) {
@@ -74,6 +75,43 @@ func (b *bodyBuffer) readBytes(r *http.Request, limit int, decoded *budget.Reser
 		contentType = bytesvalue.DefaultType
 	}
 	return bytesvalue.Encode(*b.buf, contentType)
+}
+
+// findChangeField returns the first field of body that marks it as a POST for the key's other URL, or "". Storing such a
+// body would destroy the value that it was meant to change, and its content type may be that of an upload. Unlike
+// scanJSONObject, it needs no memory, and tolerates syntax errors.
+func findChangeField(body []byte) string {
+	rest, isObject := bytes.CutPrefix(trimBodyStart(body), []byte("{"))
+	start := -1 // of the string that is open
+	for i, depth := 0, 1; isObject && depth > 0 && i < len(rest); i++ {
+		switch c := rest[i]; {
+		case c == '\\':
+			i++
+		case c == '"' && start < 0:
+			start = i + 1
+		case c == '"':
+			isField := depth == 1 && bytes.HasPrefix(trimBodyStart(rest[i+1:]), []byte(":"))
+			if name := rest[start:i]; isField && marksChange(name) {
+				return string(name)
+			}
+			start = -1
+		case start >= 0:
+		case c == '{' || c == '[':
+			depth++
+		case c == '}' || c == ']':
+			depth--
+		}
+	}
+	return ""
+}
+
+func marksChange(field []byte) bool {
+	switch string(field) {
+	case "touch", "ttl", "add", "insert", "remove", "lease", "wait", "leave":
+		return true
+	default:
+		return false
+	}
 }
 
 // writeBytes responds with the bytes that a value holds, or else with its JSON text.
