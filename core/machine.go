@@ -14,7 +14,7 @@ import (
 // Errors returned by New.
 var (
 	ErrAddress      = errors.New("core: Config.Address must not be empty")
-	ErrShardCount   = errors.New("core: every shard needs at least two nodes, except that a single node may form one shard")
+	ErrShardCount   = errors.New("core: every shard needs at least two nodes, or one if it is the only shard or the replica count is 1")
 	ErrReplicaCount = fmt.Errorf("core: the replica count must be from 1 to %d, or 0 for none", view.MaxReplicaCount)
 	ErrRecords      = errors.New("core: cannot use the stored records")
 	// ErrDamaged wraps ErrRecords. It means that the records are corrupt: no machine wrote them, and every node of
@@ -95,7 +95,7 @@ func New(config Config, records []Record, position Position) (*Machine, error) {
 		return nil, ErrAddress
 	}
 	config.addToView([]string{config.Address})
-	if n := config.ShardCount; n < 0 || n > shard.MaxShards || n > 0 && 2*n > len(config.View) && (n > 1 || len(config.View) > 1) {
+	if n := config.ShardCount; n < 0 || n > shard.MaxShards || n*config.minShardSize() > len(config.View) {
 		return nil, fmt.Errorf("%w: %s over %s", ErrShardCount, formatCount(n, "shard"), formatCount(len(config.View), "node"))
 	}
 	if config.ReplicaCount < 0 || config.ReplicaCount > view.MaxReplicaCount {
@@ -306,4 +306,12 @@ func (m *Machine) resumeIfPaused(wall int64) {
 		m.discovery.markAway()
 		m.hastenHeartbeat()
 	}
+}
+
+// minShardSize returns the number of initial members that each shard needs.
+func (c *Config) minShardSize() int {
+	if c.ShardCount == 1 || c.ReplicaCount == 1 {
+		return 1
+	}
+	return 2
 }

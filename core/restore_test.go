@@ -116,6 +116,8 @@ func TestNew(t *testing.T) {
 		{"addresses twice", core.Config{Address: "a", View: []string{"b", "a", "b", "c"}, ShardCount: 2}, core.ErrShardCount},
 		{"two shards of two", core.Config{Address: "a", View: []string{"a", "b", "c", "d"}, ShardCount: 2}, nil},
 		{"two shards of three nodes", core.Config{Address: "a", View: []string{"a", "b", "c"}, ShardCount: 2}, core.ErrShardCount},
+		{"two shards of one replica", core.Config{Address: "a", View: []string{"a", "b"}, ShardCount: 2, ReplicaCount: 1}, nil},
+		{"two shards of one replica at one node", core.Config{Address: "a", ShardCount: 2, ReplicaCount: 1}, core.ErrShardCount},
 		{"two shards of one node", core.Config{Address: "a", ShardCount: 2}, core.ErrShardCount},
 		{"a negative count", core.Config{Address: "a", ShardCount: -1}, core.ErrShardCount},
 		{"more shards than slots", core.Config{Address: "a", ShardCount: 1 << 20}, core.ErrShardCount},

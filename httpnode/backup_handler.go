@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/julienschmidt/httprouter"
@@ -101,7 +102,8 @@ func (b *backupHandler) backupHeader(position core.Position) backup.Header {
 	s := b.node.engine.snapshotStats()
 	header := backup.Header{
 		Address: b.node.Address(), Epoch: s.epoch, Position: uint64(position), Time: time.Now().UTC().Truncate(time.Millisecond),
-		Expected: s.Keys + s.Tombstones + s.ToRestore - s.Restored,
+		Expected:    s.Keys + s.Tombstones + s.ToRestore - s.Restored,
+		Protections: strings.Join(b.node.required, " "),
 	}
 	// A node without a cluster may have guarded imports.
 	header.WithGuards = s.configuration == nil || s.configuration.Enables(release.Guards)

@@ -104,7 +104,7 @@
 //	lag.go                      lag, and the progress of transfers and restores, for operators and clients
 //	problems.go                 bad links, slow disks and missing quorums, in the status and the metrics
 //	node_problems.go            the problems of clocks, zones, certificates, clones and lost shards
-//	security_downgrade.go       noticing that a node has lost its TLS or authentication
+//	security_downgrade.go       refusing to start a node that has lost its TLS or authentication
 //	removed_directory.go        staying read-only after the data directory was removed
 //	set_aside.go                /sequitur/set-aside: the writes that only the node's earlier data has
 //	verification.go             /sequitur/verification: comparing the replicas

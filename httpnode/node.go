@@ -35,7 +35,7 @@ type Node struct {
 	handler   http.Handler
 	listener  atomic.Pointer[limitListener] // nil until Run
 	guard     *auth.Guard                   // nil if the node is not secured
-	downgrade string                        // describes the protections that the node has lost, if any
+	required  []string                      // the names of the protections without which the node's data must not be served
 	denied    [denialReasonCount]atomic.Uint64
 	start     func() error // boots the machine; tests replace it
 
@@ -63,7 +63,7 @@ func New(config Config) (*Node, error) {
 	if n.guard, err = auth.New(config.Doors, n.logger); err != nil {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
-	if n.downgrade, err = n.applyDowngradePolicy(); err != nil {
+	if n.required, err = n.applyDowngradePolicy(); err != nil {
 		n.guard.Close()
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}

@@ -3,7 +3,6 @@ package httpnode
 import (
 	"fmt"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -16,7 +15,6 @@ const (
 	problemMisspelledLocation core.ProblemKind = "misspelled-location"
 	problemCertificateExpiry  core.ProblemKind = "certificate-expiry"
 	problemBadCredentials     core.ProblemKind = "bad-credentials"
-	problemSecurityDowngrade  core.ProblemKind = "security-downgrade"
 	problemClone              core.ProblemKind = "clone"
 	problemDataLost           core.ProblemKind = "data-lost"
 )
@@ -49,9 +47,6 @@ func (n *Node) snapshotStats() statsSnapshot {
 	}
 	if fault := n.guard.Fault(); fault != "" {
 		add(problemBadCredentials, address, fmt.Sprintf("%s %s; its log has the details", address, fault))
-	}
-	if n.downgrade != "" {
-		add(problemSecurityDowngrade, address, n.downgrade)
 	}
 	for _, clone := range n.receiver.Clones() {
 		host, _, _ := net.SplitHostPort(clone.Remote) // empty if the connection has no such address
@@ -88,9 +83,4 @@ func (s *statsSnapshot) clockProblems(address string) (problems []ProblemStatus)
 		problems = append(problems, ProblemStatus{Kind: problemClockLead, Text: text})
 	}
 	return problems
-}
-
-// settingWarnings returns the likely mistakes in the node's settings.
-func (n *Node) settingWarnings() []string {
-	return slices.Concat(n.config.Warnings, n.guard.Warnings())
 }

@@ -23,7 +23,7 @@ var problemKinds = []core.ProblemKind{
 	core.ProblemRestoreIncomplete, core.ProblemReplacementBlocked, core.ProblemMissingReplica, problemTombstonesBlocked,
 	problemDiskFull, problemDiskDamaged, problemMemoryFull, problemDirectoryRemoved, problemDataLost, core.ProblemReplicasDiffered,
 	problemWrongClock, problemClockLead, problemMisspelledLocation, problemCertificateExpiry, problemBadCredentials, problemClone,
-	problemSecurityDowngrade, core.ProblemVolumeMissing, core.ProblemVolumeOutdated, core.ProblemSecondCluster, problemRecordsFull,
+	core.ProblemVolumeMissing, core.ProblemVolumeOutdated, core.ProblemSecondCluster, problemRecordsFull,
 	core.ProblemRemovalBlocked, core.ProblemUnreadableKeys,
 }
 

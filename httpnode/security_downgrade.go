@@ -9,22 +9,21 @@ import (
 )
 
 // DowngradePolicy selects the behavior of a node if its data directory has been used with TLS or authentication that
-// Config.Doors now lacks. The zero value means DowngradeReport.
+// Config.Doors now lacks. The zero value means DowngradeRefuse.
 type DowngradePolicy string
 
 // The values of Config.SecurityDowngrade.
 const (
-	DowngradeReport DowngradePolicy = "report" // the node starts, and reports a problem
 	DowngradeRefuse DowngradePolicy = "refuse" // New returns an error
 	DowngradeAllow  DowngradePolicy = "allow"  // the directory forgets the missing protections
 )
 
 func (p DowngradePolicy) check() error {
 	switch p {
-	case "", DowngradeReport, DowngradeRefuse, DowngradeAllow:
+	case "", DowngradeRefuse, DowngradeAllow:
 		return nil
 	}
-	return fmt.Errorf("httpnode: --security-downgrade (SECURITY_DOWNGRADE) must be report, refuse or allow, got %q", string(p))
+	return fmt.Errorf("httpnode: --security-downgrade (SECURITY_DOWNGRADE) must be refuse or allow, got %q", string(p))
 }
 
 // protectedLog is a Log that remembers the protections of its node.
@@ -56,43 +55,37 @@ func (n *Node) protections() []protection {
 }
 
 // applyDowngradePolicy compares the node's protections with those that its log remembers, and stores the new ones. It
-// returns the text of a problem, or "" if there is none.
-func (n *Node) applyDowngradePolicy() (problem string, err error) {
-	log, ok := n.config.Log.(protectedLog)
-	if !ok {
-		return "", nil
+// returns the names of the protections that the node's data requires from now on.
+func (n *Node) applyDowngradePolicy() (required []string, err error) {
+	var stored, missing []string
+	log, remembers := n.config.Log.(protectedLog)
+	if remembers {
+		if stored, err = log.Protections(); err != nil {
+			return nil, err
+		}
 	}
-	stored, err := log.Protections()
-	if err != nil {
-		return "", err
-	}
-	var missing []string
-	kept := slices.Clone(stored) // including the names of later releases
+	required = slices.Clone(stored) // including the names of later releases
 	for _, p := range n.protections() {
-		switch at := slices.Index(kept, p.name); {
+		switch at := slices.Index(required, p.name); {
 		case at < 0 && p.isSet && !p.isOptional:
-			kept = append(kept, p.name)
+			required = append(required, p.name)
 		case at < 0 || p.isSet:
 		case n.config.SecurityDowngrade == DowngradeAllow:
-			kept = slices.Delete(kept, at, at+1)
+			required = slices.Delete(required, at, at+1)
 			n.logger.Warn("a protection is turned off, as --security-downgrade allows", "protection", p.description)
 		default:
 			missing = append(missing, p.description)
 		}
 	}
 	if len(missing) > 0 {
-		problem = fmt.Sprintf("%s has run with %s, which its settings no longer enable; restore --certs-dir and its files, "+
-			"or start it once with --security-downgrade=allow (SECURITY_DOWNGRADE) if that is intended", n.Address(), words.List(missing))
-		if n.config.SecurityDowngrade == DowngradeRefuse {
-			return "", fmt.Errorf("refusing to start: %s", problem)
+		const format = "refusing to start: the data of %s was secured with %s, which its settings do not enable; " +
+			"pass --certs-dir, or start it once with --security-downgrade=allow (SECURITY_DOWNGRADE) if that is intended"
+		return nil, fmt.Errorf(format, n.Address(), words.List(missing))
+	}
+	if remembers && !slices.Equal(required, stored) {
+		if err := log.SetProtections(required); err != nil { // a node with a full disk must still start
+			n.logger.Error("cannot record the node's protections; the next start will try again", "error", err)
 		}
-		n.logger.Error(problem)
 	}
-	if slices.Equal(kept, stored) {
-		return problem, nil
-	}
-	if err := log.SetProtections(kept); err != nil { // a node with a full disk must still start
-		n.logger.Error("cannot record the node's protections; the next start will try again", "error", err)
-	}
-	return problem, nil
+	return required, nil
 }

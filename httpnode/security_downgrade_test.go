@@ -18,18 +18,18 @@ func TestSecurityDowngrade(t *testing.T) {
 	both := Security{Secret: peersOnly.Secret, ClientsFile: clients}
 	fs := vfs.NewMem()
 	for _, start := range []struct {
-		name         string
-		security     Security
-		policy       DowngradePolicy
-		err, problem string
+		name     string
+		security Security
+		policy   DowngradePolicy
+		err      string
 	}{
-		{name: "invalid policy", policy: "true", err: "report, refuse or allow"},
+		{name: "invalid policy", policy: "report", err: "must be refuse or allow"},
 		{name: "invalid secret", security: Security{Secret: "short"}, err: "secret"},
 		{name: "optional", security: Security{Secret: "open"}},
 		{name: "never secured", policy: DowngradeRefuse},
 		{name: "secured", security: both},
 		{name: "open", policy: DowngradeRefuse, err: "with peer authentication and client authentication,"},
-		{name: "open by default", problem: "with peer authentication and client authentication,"},
+		{name: "open by default", err: "with peer authentication and client authentication,"},
 		{name: "one file missing", security: peersOnly, policy: DowngradeRefuse, err: "with client authentication,"},
 		{name: "secured again", security: both, policy: DowngradeRefuse},
 		{name: "intended", security: peersOnly, policy: DowngradeAllow},
@@ -40,23 +40,19 @@ func TestSecurityDowngrade(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var gotErr, gotProblem string
+		var gotErr string
 		n, err := New(Config{Machine: core.Config{Address: "node:1"}, Log: log, Doors: start.security, SecurityDowngrade: start.policy})
 		if err != nil {
 			gotErr = err.Error()
 			err = log.Close()
 		} else {
-			for _, p := range n.Status().Problems {
-				gotProblem += p.Text
-			}
 			err = n.Close()
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		matches := func(got, want string) bool { return strings.Contains(got, want) && (got == "") == (want == "") }
-		if !matches(gotErr, start.err) || !matches(gotProblem, start.problem) {
-			t.Errorf("%s: error %q and problem %q, want %q and %q", start.name, gotErr, gotProblem, start.err, start.problem)
+		if !strings.Contains(gotErr, start.err) || (gotErr == "") != (start.err == "") {
+			t.Errorf("%s: got the error %q, want %q", start.name, gotErr, start.err)
 		}
 	}
 }

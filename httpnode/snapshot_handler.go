@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/julienschmidt/httprouter"
@@ -73,6 +74,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 		Time: stats.clusterTime().Truncate(time.Millisecond),
 		// A record does not name its key, so it needs the permission to read all of them.
 		WithRecords: prefix == "" && prefers(r, backup.PreferRecords),
+		Protections: strings.Join(h.node.required, " "),
 	}
 	header.WithGuards = header.WithRecords && c.Enables(release.Guards)
 	keys := stats.Keys * uint64(len(c.Shards))

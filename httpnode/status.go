@@ -186,7 +186,7 @@ func (n *Node) statusOf(s *statsSnapshot) Status {
 	status.ReplicaCount = s.replicas
 	status.LastBackup, status.BackupAge = s.lastBackup()
 	status.AcceptsDeletions = s.acceptsOnlyDeletions()
-	status.Warnings = n.settingWarnings()
+	status.Warnings = n.guard.Warnings()
 	if own := n.config.Machine.ReplicaCount; own != 0 && s.replicas != 0 && own != s.replicas {
 		const format = "--shard-replicas %d has no effect, because the cluster's count is %d; correct it, or run kvnode shard replicas %[1]d"
 		status.Warnings = append(status.Warnings, fmt.Sprintf(format, own, s.replicas))

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -70,4 +71,23 @@ func TestStandaloneNode(t *testing.T) {
 	if log := p.Log(); !strings.Contains(log, "SOCKET_ADDRESS is not set; running a single-node cluster on localhost:8085") {
 		t.Errorf("log: %s", log)
 	}
+}
+
+// TestShardsOfOneReplica starts two shards on two nodes. A reshard that would leave a shard without a node is refused.
+func TestShardsOfOneReplica(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, "SHARD_COUNT=2", "SHARD_REPLICAS=1")
+	shards := map[any]bool{}
+	for i := range 20 {
+		key := keysPath + strconv.Itoa(i)
+		shards[c.write(t, 0, "PUT", key+"?quorum=true", `{"value":1}`).Members["shard-id"]] = true
+		c.until(t, 1, key, isOK)
+	}
+	if len(shards) != 2 {
+		t.Errorf("the keys are in the shards %v, want two", shards)
+	}
+	if r := c.retry(t, 0, "PUT", "/key-value-store-shard/reshard", `{"shard-count":3}`); r.Status != 400 || !strings.Contains(r.Text, "too few members") {
+		t.Errorf("a reshard into three shards got %v", r)
+	}
+	wantExit(t, start(t, "SHARD_COUNT=2", "SHARD_REPLICAS=1"), exitUsage, "2 shards of one replica need at least 2 nodes")
 }

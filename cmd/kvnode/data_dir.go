@@ -22,7 +22,8 @@ type storageOptions struct {
 	maxMemory uint64 // memory limit of the process in bytes, or 0 for none
 }
 
-// resolveDataDir sets the data directory of the node at address.
+// resolveDataDir sets the data directory of the node at address. If address is empty, it sets the parent directory for
+// the nodes of a local cluster.
 func (s settingSource) resolveDataDir(o *nodeOptions, address string) error {
 	switch _, name := s.lookup(dataDir); {
 	case o.inMemory && strings.HasPrefix(name, "--") && o.storage.dir != "":

@@ -5,7 +5,7 @@
 //	main.go, root_command.go    exit codes; the root command; help.go groups its flags; version.go is kvnode version
 //	settings.go                 the table of a node's flags and environment variables
 //	settings_parse.go           looking up and parsing flags and variables; byte_size.go parses units such as MiB
-//	setting_mistakes.go         warnings about suspicious variables and values; setting_names.go finds misspelled names
+//	setting_mistakes.go         rejecting suspicious variables and values; setting_names.go finds misspelled names
 //	removed_names.go            the errors for removed flags, variables and commands
 //	run_node.go                 running a single node until SIGTERM or SIGINT
 //	data_dir.go                 choosing and opening the data directory
@@ -15,9 +15,10 @@
 //	security_settings.go        TLS and authentication settings, and the files in the security directory (--certs-dir)
 //	generate_certs.go           kvnode certs, which generates certificates and secrets
 //	generate_client_secret.go   kvnode client, which generates the secret of one client
-//	local_cluster.go            --local: a cluster in one process; local_cluster_security.go adds --certs-dir
+//	local_cluster.go            --local, in one process if in memory; local_cluster_security.go adds --certs-dir
 //	local_cluster_pipes.go      the in-memory connections of a large cluster in one process
-//	local_cluster_processes.go  --local with --data-dir: one process per node
+//	local_cluster_processes.go  --local on disk: one process per node
+//	local_cluster_directory.go  rejecting a directory that holds another local cluster
 //	resume_process_unix.go      resuming a stopped node process so that it can exit (also resume_process_other.go)
 //	demo.go                     kvnode demo; demo_steps.go has its steps, and demo_client.go sends and prints requests
 //	node_client.go              how the commands below connect to a node: TLS, the secret, hints if access is denied

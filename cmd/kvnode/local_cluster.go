@@ -1,13 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
-	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -23,18 +23,13 @@ const maxLocalNodes = 128
 
 type localClusterOptions struct{ nodes, port int }
 
-// runLocalCluster runs a whole cluster until a signal arrives. The nodes run in this process, or as one process each if
-// they have data directories.
+// runLocalCluster runs a whole cluster until a signal arrives. Each node is a process with a data directory. With
+// --in-memory, they all run in this process.
 func runLocalCluster(cmd *cobra.Command, env environment, local localClusterOptions) error {
 	ignoreHangups(env)
 	settings := settingSource{cmd, env.getenv}
-	for _, flag := range []string{socketAddress, listenAddress, viewFlag} {
-		if cmd.Flags().Changed(flag) {
-			return usagef("--%s cannot be used with --local, which derives addresses from --port", flag)
-		}
-	}
-	if cmd.Flags().Changed(recordRotate) {
-		return usagef("--record-rotate cannot be used with --local, whose nodes do not restart themselves")
+	if err := cmp.Or(settings.checkMistakes(env.variables), settings.checkNoSingleNodeSettings()); err != nil {
+		return err
 	}
 	if local.nodes < 1 || local.nodes > maxLocalNodes {
 		return usagef("--local must be between 1 and %d, got %d", maxLocalNodes, local.nodes)
@@ -46,27 +41,22 @@ func runLocalCluster(cmd *cobra.Command, env environment, local localClusterOpti
 		return err
 	}
 	o, err := settings.readNodeOptions()
-	if err == nil && o.storage.dir != "" { // without --data-dir, a local cluster is in memory
+	if err == nil {
 		err = settings.resolveDataDir(o, "")
 	}
 	if err != nil {
 		return err
 	}
 	shared := &o.Config
-	shared.Recording.Again = false
 	if shared.Logger, err = settings.newLogger(o, env.stderr, slog.LevelWarn); err != nil {
 		return err
 	}
 	defer logbuf.Drain(shared.Logger)
-	shared.Warnings = settings.warnOfMistakes(shared.Logger, os.Environ())
 	ctx, stop := cancelOnSignal(cmd.Context())
 	defer stop()
 	begin := time.Now()
 	addresses := consecutiveLoopbackAddresses(local.port, local.nodes)
 	if o.storage.dir != "" {
-		if err := checkLocalDataDir(o.storage.dir, o.storage.forNode(addresses[0]).dir); err != nil {
-			return err
-		}
 		return runNodesAsProcesses(ctx, settings, env, *shared, o.storage, addresses)
 	}
 	stopDebug, err := startPprofServer(o.debugAddress, shared.Logger)
@@ -87,12 +77,21 @@ func runLocalCluster(cmd *cobra.Command, env environment, local localClusterOpti
 	return store.wait()
 }
 
-// checkLocalDataDir returns an error if a new local cluster would start empty although root holds the data of a node,
-// such as a restored backup. first is the directory of the cluster's first node.
-func checkLocalDataDir(root, first string) error {
-	_, markerErr := os.Stat(filepath.Join(root, "SEQUITUR"))
-	if _, err := os.Stat(first); markerErr == nil && err != nil {
-		return usagef("%s holds the data of one node, but --local uses a subdirectory for each; move its contents to %s", root, first)
+// checkNoSingleNodeSettings rejects the settings that a local cluster would ignore.
+func (s settingSource) checkNoSingleNodeSettings() error {
+	for _, flag := range []string{socketAddress, listenAddress, viewFlag} {
+		value, name := s.lookup(flag)
+		// The container image sets a LISTEN_ADDRESS without a port, which no node on the loopback uses.
+		if _, _, err := net.SplitHostPort(value); err != nil && name == envVarName(listenAddress) {
+			continue
+		}
+		if value != "" {
+			return usagef("%s cannot be used with --local, which derives addresses from --port", name)
+		}
+	}
+	value, name := s.lookup(recordRotate)
+	if rotates, _ := strconv.ParseBool(value); rotates { // readNodeOptions rejects an invalid value
+		return usagef("%s cannot be used with --local, whose nodes do not restart themselves", name)
 	}
 	return nil
 }
@@ -115,25 +114,19 @@ type localCluster struct {
 func newLocalCluster(shared httpnode.Config, addresses []string) (*localCluster, error) {
 	s := &localCluster{}
 	shared.Stop.Together = true
-	var listeners []net.Listener
+	if err := localNodeConfig(shared, addresses, 0).Check(); err != nil {
+		return nil, usageError{err}
+	}
+	listeners, err := listenOnAll(addresses)
+	if err != nil {
+		return nil, err
+	}
 	fail := func(err error) (*localCluster, error) {
-		for _, listener := range listeners {
-			listener.Close()
-		}
+		closeListeners(listeners)
 		for _, node := range s.nodes {
 			err = errors.Join(err, node.Close())
 		}
 		return nil, err
-	}
-	if err := localNodeConfig(shared, addresses, 0).Check(); err != nil {
-		return nil, usageError{err}
-	}
-	for _, address := range addresses {
-		listener, err := net.Listen("tcp", address)
-		if err != nil {
-			return fail(fmt.Errorf("cannot listen on %s, try another --port: %w", address, err))
-		}
-		listeners = append(listeners, listener)
 	}
 	if len(addresses) > maxNodesOverTCP {
 		pipes := make(pipeNetwork)
@@ -152,6 +145,25 @@ func newLocalCluster(shared httpnode.Config, addresses []string) (*localCluster,
 		s.nodes = append(s.nodes, node)
 	}
 	return s, nil
+}
+
+// listenOnAll returns a listener for each address, or none if one fails.
+func listenOnAll(addresses []string) (listeners []net.Listener, err error) {
+	for _, address := range addresses {
+		listener, err := net.Listen("tcp", address)
+		if err != nil {
+			closeListeners(listeners)
+			return nil, fmt.Errorf("cannot listen on %s, try another --port: %w", address, err)
+		}
+		listeners = append(listeners, listener)
+	}
+	return listeners, nil
+}
+
+func closeListeners(listeners []net.Listener) {
+	for _, listener := range listeners {
+		listener.Close()
+	}
 }
 
 // startNodes starts all nodes. They stop when ctx ends.

@@ -61,6 +61,16 @@ func runNodesAsProcesses(ctx context.Context, settings settingSource, env enviro
 	if err := localNodeConfig(shared, addresses, 0).Check(); err != nil {
 		return usageError{err}
 	}
+	dir := newLocalDirectory(root, addresses, shared.Machine.ShardCount)
+	if err := dir.check(); err != nil {
+		return err
+	}
+	// If another node had one of the ports, the new nodes would join its cluster, and store that.
+	listeners, err := listenOnAll(addresses)
+	if err != nil {
+		return err
+	}
+	closeListeners(listeners)
 	begin := time.Now()
 	c := &childProcessGroup{ready: make(chan []httpnode.Shard, len(addresses)), ended: make(chan *childProcess, len(addresses))}
 	defer func() { err = cmp.Or(err, c.stopAll()) }()
@@ -76,6 +86,9 @@ func runNodesAsProcesses(ctx context.Context, settings settingSource, env enviro
 			return nil
 		case shards := <-c.ready:
 			if missing--; missing == 0 {
+				if err := dir.rememberFlags(); err != nil {
+					return err
+				}
 				say(settings.startupBanner(&shared.Doors, addresses, shards, "in "+root.dir, time.Since(begin)) + c.String())
 			}
 		case one := <-c.ended:
@@ -94,7 +107,7 @@ func runNodesAsProcesses(ctx context.Context, settings settingSource, env enviro
 func (s settingSource) childProcessArgs(root storageOptions, addresses []string, i int) (args []string) {
 	own := map[string]string{
 		socketAddress: addresses[i], listenAddress: addresses[i], viewFlag: strings.Join(addresses, ","),
-		dataDir: root.forNode(addresses[i]).dir, recordRotate: "",
+		dataDir: root.forNode(addresses[i]).dir,
 	}
 	if i > 0 {
 		own[debugAddress] = ""

@@ -6,6 +6,7 @@ import (
 	"bufio"
 	"errors"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -71,7 +72,7 @@ func TestLocalProcesses(t *testing.T) {
 	store = local()
 	after("process ids")
 	c.until(t, 1, keysPath+"x", has)
-	wantExit(t, local(), exitUsage) // the directory is in use
+	wantExit(t, local(), exitFailed, "try another --port")
 	store.Kill()
 	poll.Until(t, "the nodes end with their parent", func() bool { return canListenOnAll(addresses) })
 }
@@ -85,4 +86,47 @@ func canListenOnAll(addresses []string) bool {
 		listener.Close()
 	}
 	return true
+}
+
+// TestLocalKeepsData interrupts a local cluster without options, and starts it again in the same working directory.
+func TestLocalKeepsData(t *testing.T) {
+	t.Parallel()
+	tier.Slow(t)
+	addresses := ports.For(t, 3)
+	dir, c := t.TempDir(), newStoppedCluster(t, "", addresses)
+	var banner *bufio.Reader
+	local := func(args ...string) *nodeproc.Process {
+		return startBy(t, func(command *exec.Cmd) error {
+			command.Dir = dir
+			command.Args = append(append(command.Args, args...), "--port", ports.Of(addresses[0]))
+			out, err := command.StdoutPipe()
+			banner = bufio.NewReader(out)
+			return errors.Join(err, command.Start())
+		})
+	}
+
+	taken, err := net.Listen("tcp", addresses[1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantExit(t, local("--local", "3"), exitFailed, "try another --port")
+	taken.Close()
+	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
+		t.Errorf("a start with a port in use has left %v (%v)", files, err)
+	}
+
+	store := local("--local", "3")
+	if line, err := banner.ReadString('\n'); !strings.Contains(line, "in sequitur-data") {
+		t.Fatalf("it printed %q (%v)\n%s", line, err, store.Log())
+	}
+	c.write(t, 0, "PUT", keysPath+"greeting?w=all", `{"value":"hello"}`)
+	if err := store.Stop(syscall.SIGINT); err != nil {
+		t.Fatal(err, store.Log())
+	}
+	for _, other := range []string{"--local 1", "--local 3 --shard-count 3 --shard-replicas 1"} {
+		wantExit(t, local(strings.Fields(other)...), exitUsage, "holds the cluster of kvnode --local 3,")
+	}
+	store = local("--local", "3")
+	c.until(t, 2, keysPath+"greeting", isOK)
+	terminate(t, store)
 }

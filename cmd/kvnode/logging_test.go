@@ -44,7 +44,7 @@ func TestUnreadLog(t *testing.T) {
 			args, variables := []string{"--log-level=debug"}, []string{"SOCKET_ADDRESS=" + address, "IN_MEMORY=true"}
 			if local {
 				name += ", local"
-				args, variables = append(args, "--local=1", "--port="+ports.Of(address)), nil
+				args, variables = append(args, "--local=1", "--in-memory", "--port="+ports.Of(address)), nil
 			}
 			t.Run(name, func(t *testing.T) {
 				pipe := unreadPipe(t, gone)

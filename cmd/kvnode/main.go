@@ -25,12 +25,13 @@ const (
 // environment holds the environment variables and output streams of a command.
 type environment struct {
 	getenv         func(string) string
+	variables      []string // all of them, as NAME=value
 	stdout, stderr io.Writer
 	ownsProcess    bool // nothing else runs in this process
 }
 
 func main() {
-	env := environment{getenv: os.Getenv, stdout: os.Stdout, stderr: os.Stderr, ownsProcess: true}
+	env := environment{getenv: os.Getenv, variables: os.Environ(), stdout: os.Stdout, stderr: os.Stderr, ownsProcess: true}
 	os.Exit(run(context.Background(), os.Args[1:], env))
 }
 

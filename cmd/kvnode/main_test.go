@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 // execute runs the command line with these variables, each NAME=value.
 func execute(ctx context.Context, variables []string, args ...string) (code int, stdout, stderr string) {
 	var out, errors bytes.Buffer
-	env := environment{stdout: &out, stderr: &errors, getenv: func(name string) string {
+	env := environment{stdout: &out, stderr: &errors, variables: variables, getenv: func(name string) string {
 		for _, v := range variables {
 			if value, ok := strings.CutPrefix(v, name+"="); ok {
 				return value
@@ -125,6 +125,9 @@ func TestUsageErrors(t *testing.T) {
 		{"port without local", "", "--port 9000", "--port requires --local N; for a single node, use --socket-address HOST:PORT"},
 		{"local port", "", "--local 6 --port 65531", "--port is 65531; the nodes need ports 65531 to 65536, but valid ports are 1 to 65535"},
 		{"local with address", "", "--local 6 --socket-address a:1", "--socket-address cannot be used with --local, which derives addresses from --port"},
+		{"local with a view", "VIEW=a:1", "--local 6", "VIEW cannot be used with --local, which derives addresses from --port"},
+		{"local with a port to listen on", "LISTEN_ADDRESS=:80", "--local 6", "LISTEN_ADDRESS cannot be used with --local, which derives addresses from --port"},
+		{"local in the image", "LISTEN_ADDRESS=0.0.0.0", "--local 0", "--local must be between 1 and 128, got 0"},
 		{"local recording again", "", "--local 6 --record-rotate", "--record-rotate cannot be used with --local, whose nodes do not restart themselves"},
 		{"recording again without a place", "", "--record-rotate", "--record-rotate requires --record DIR"},
 		{"recording again without a disk", "IN_MEMORY=true", "--record x --record-rotate", "--record-rotate cannot be used with --in-memory: the node would lose its data at each restart"},
@@ -249,7 +252,7 @@ func TestPortInUse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	code, _, stderr = execute(context.Background(), nil, "--local", "2", "--port", port)
+	code, _, stderr = execute(context.Background(), nil, "--local", "2", "--port", port, "--in-memory")
 	if code != exitFailed || !strings.Contains(stderr, "try another --port") {
 		t.Errorf("%d %s", code, stderr)
 	}
@@ -282,10 +285,10 @@ func TestDemoFails(t *testing.T) {
 	}
 }
 
-// runLocal runs kvnode --local in this process, and returns its banner. stop ends it, and returns its log.
+// runLocal runs kvnode --local --in-memory in this process, and returns its banner. stop ends it, and returns its log.
 func runLocal(t *testing.T, addresses []string, args ...string) (banner string, stop func() string) {
 	t.Helper()
-	args = append(args, "--local", strconv.Itoa(len(addresses)), "--port", ports.Of(addresses[0]))
+	args = append(args, "--in-memory", "--local", strconv.Itoa(len(addresses)), "--port", ports.Of(addresses[0]))
 	ctx, cancel := context.WithCancel(context.Background())
 	printed, stdout := io.Pipe()
 	var stderr bytes.Buffer

@@ -82,7 +82,7 @@ func newRecoverCommand(env environment) *cobra.Command {
 func (o *recoverOptions) run(ctx context.Context, env environment, settings settingSource, dirs []string) (*recoverReport, error) {
 	report, memory := new(recoverReport), uint64(0)
 	if !o.check {
-		dir, limit, err := settings.restoreTarget()
+		dir, limit, err := settings.restoreTarget(env)
 		if err != nil {
 			return nil, err
 		}

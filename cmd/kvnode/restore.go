@@ -41,7 +41,7 @@ no node starts in the directory until a restore succeeds.
 A node started in that directory is a new node. It bootstraps a cluster with the other nodes in its VIEW, or joins
 their cluster, and imports each key into the shard that owns it. Newer values in the cluster are kept. The node is
 not ready until all keys are imported, and kvnode status shows the progress. A new cluster serves no keys until it has
-all of a --cluster backup.
+all of a --cluster backup. If the backup's cluster was secured, the node starts only with the same protections.
 
 To rebuild a cluster with any number of nodes and shards, start one node in that directory and the others in empty
 ones. The node holds the backup's keys in memory until they are imported. To spread very many keys over N nodes, restore
@@ -162,7 +162,7 @@ func checkAndReport(ctx context.Context, env environment, settings settingSource
 
 // restoreToConfiguredDir restores into the data directory that the settings select.
 func restoreToConfiguredDir(ctx context.Context, env environment, settings settingSource, files []string, part restorePart) (*restoreReport, error) {
-	dir, memory, err := settings.restoreTarget()
+	dir, memory, err := settings.restoreTarget(env)
 	if err != nil {
 		return nil, err
 	}
@@ -170,7 +170,10 @@ func restoreToConfiguredDir(ctx context.Context, env environment, settings setti
 }
 
 // restoreTarget returns the data directory and the memory limit of the node that the settings configure.
-func (s settingSource) restoreTarget() (dir string, memory uint64, err error) {
+func (s settingSource) restoreTarget(env environment) (dir string, memory uint64, err error) {
+	if err := s.checkMistakes(env.variables); err != nil {
+		return "", 0, err
+	}
 	o := new(nodeOptions)
 	if err := s.parseIntoFields(selectSettings(o.settings(), socketAddress, dataDir, inMemory, maxMemory)); err != nil {
 		return "", 0, err

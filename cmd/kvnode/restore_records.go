@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/sequitur-kv/sequitur/core"
@@ -20,6 +22,8 @@ type importWriter struct {
 
 	records uint64 // entries, idempotency records and clock markers
 	entries uint64
+
+	protections []string // of all sources, which the node in the directory then requires
 }
 
 // writeFiles reads each backup once, writes its entries, and completes the directory.
@@ -31,6 +35,7 @@ func (w *importWriter) writeFiles(ctx context.Context, env environment, paths []
 			return nil, err
 		}
 		files = append(files, f)
+		w.protections = append(w.protections, strings.Fields(f.Protections)...)
 		snapshot = snapshot || f.Scope == backup.ScopeCluster
 	}
 	if err := checkNoMixedSnapshots(files); err != nil {
@@ -59,7 +64,17 @@ func (w *importWriter) complete(end func(uint64) []core.Record) error {
 			return err
 		}
 	}
+	if len(w.protections) > 0 {
+		if err := w.filling.SetProtections(sortedSet(w.protections)); err != nil {
+			return err
+		}
+	}
 	return w.filling.Complete()
+}
+
+// sortedSet returns the distinct names in order.
+func sortedSet(names []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 func (w *importWriter) writeFile(ctx context.Context, env environment, path string) (*backupFileReport, error) {

@@ -22,8 +22,8 @@ Settings can also come from the environment variables shown in brackets, which s
 variable. Without SOCKET_ADDRESS, kvnode runs a single-node cluster on localhost:8085. Sizes can have a unit: 512M is
 512 million bytes, and 512Mi or 512MiB is 512 times 2^20.
 
-To try it out, kvnode --local 6 --shard-count 2 runs a whole cluster in one process. With --data-dir, each node is a
-separate process with its own data directory, which you can kill and restart.`,
+To try it out, kvnode --local 6 --shard-count 2 runs a whole cluster. Each node is a process that you can kill and
+restart, and keeps its data under --data-dir, by default sequitur-data. With --in-memory, all run in one process.`,
 		Args:          checkNoArguments,
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -56,7 +56,7 @@ separate process with its own data directory, which you can kill and restart.`,
 	flags := root.Flags()
 	addSettingFlags(root, new(nodeOptions).settings())
 	flags.BoolVar(&version, "version", false, "print the version")
-	flags.IntVar(&local.nodes, "local", 0, "run a cluster of `N` nodes on 127.0.0.1: in this process, or one process each with --data-dir")
+	flags.IntVar(&local.nodes, "local", 0, "run a cluster of `N` nodes on 127.0.0.1: one process each, or all in this process with --in-memory")
 	flags.IntVar(&local.port, "port", 8081, "`PORT` of the first node; the others use the following ports")
 	root.AddCommand(
 		newVersionCommand(env),

@@ -19,6 +19,12 @@ import (
 func runNode(cmd *cobra.Command, env environment) error {
 	ignoreHangups(env)
 	settings := settingSource{cmd, env.getenv}
+	child := env.getenv(childEnvVar) != ""
+	if !child { // the parent has checked the settings of all nodes
+		if err := settings.checkMistakes(env.variables); err != nil {
+			return err
+		}
+	}
 	o, err := settings.readNodeOptions()
 	if err != nil {
 		return err
@@ -35,10 +41,6 @@ func runNode(cmd *cobra.Command, env environment) error {
 	}
 	defer logbuf.Drain(o.Logger)
 	setGCMemoryLimit(o.MaxMemory, o.storage.dir != "")
-	child := env.getenv(childEnvVar) != ""
-	if !child { // the parent has warned once for all nodes
-		o.Warnings = settings.warnOfMistakes(o.Logger, os.Environ())
-	}
 	o.Stop.Together = child
 	node, err := newNode(o.Config, o.storage)
 	if err != nil {

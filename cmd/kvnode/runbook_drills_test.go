@@ -397,18 +397,6 @@ func drillBadCredentials(t *testing.T, d *drill) {
 	}
 }
 
-func drillSecurityDowngrade(t *testing.T, d *drill) {
-	d.begin(t, 1)
-	d.restartWith(t, 0, "CLUSTER_SECRET="+rand.Text())
-	d.restartWith(t, 0)
-	d.wantNoticed(t, "problem (security-downgrade)", "SequiturSecurityDowngrade")
-	command(t, exitOK, "certs", filepath.Join(d.dir, "certs"), "localhost")
-	d.restart(t, 0)
-	wantStatus(t, d.Addresses[0], exitOK)
-	d.restart(t, 0)
-	d.restartWith(t, 0, "SECURITY_DOWNGRADE=refuse")
-}
-
 func drillClone(t *testing.T, d *drill) {
 	d.begin(t, 3)
 	d.runClone(t, 2)

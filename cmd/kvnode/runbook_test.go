@@ -26,7 +26,7 @@ var drills = map[string]func(*testing.T, *drill){
 	"placement-risk": drillPlacementRisk, "certificate-expiring": drillCertificateExpiring,
 	"missing-replica": drillMissingReplica, "restore-incomplete": drillRestoreIncomplete, "wrong-clock": drillWrongClock,
 	"bad-credentials": drillBadCredentials, "clone": drillClone, "directory-removed": drillDirectoryRemoved, "data-lost": drillDataLost,
-	"replicas-differed": drillReplicasDiffered, "security-downgrade": drillSecurityDowngrade, "unreadable-keys": drillUnreadableKeys,
+	"replicas-differed": drillReplicasDiffered, "unreadable-keys": drillUnreadableKeys,
 	"volume-missing": drillVolumeMissing, "volume-outdated": drillVolumeOutdated, "second-cluster": drillSecondCluster,
 	"records-full": drillRecordsFull, "removal-blocked": drillRemovalBlocked, "backup-overdue": drillBackupOverdue,
 }

@@ -1,11 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/sequitur-kv/sequitur/httpnode"
+	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // Names of the files in the security directory (--certs-dir).
@@ -50,7 +54,7 @@ func (s settingSource) pathOrFileInSecurityDir(file, name string) (string, error
 }
 
 // resolveSecuritySettings fills in the TLS and authentication settings. Any certificate, key or secret file that is not
-// set explicitly is taken from the security directory (--certs-dir).
+// set explicitly is taken from the security directory (--certs-dir), which must then have it.
 func (s settingSource) resolveSecuritySettings(o *nodeOptions) (err error) {
 	d := &o.Doors
 	d.Secret, _ = s.lookup(clusterSecret)
@@ -63,8 +67,10 @@ func (s settingSource) resolveSecuritySettings(o *nodeOptions) (err error) {
 			return err
 		}
 	}
-	if _, name := s.lookup(certsDir); o.securityDir != "" && d.IsDisabled() {
-		return usagef("%s is %s, which contains no certificates or secrets; generate them with kvnode certs %[2]s HOST...%s", name, o.securityDir, foreignCertsDirHint(name))
+	if missing := missingSecurityFiles(d); o.securityDir != "" && len(missing) > 0 {
+		_, name := s.lookup(certsDir)
+		const format = "%s is %s, which lacks %s; put back the missing files, or generate a new directory with kvnode certs DIR HOST...%s"
+		return usagef(format, name, o.securityDir, words.List(missing), foreignCertsDirHint(name))
 	}
 	switch o.openPaths {
 	case "":
@@ -76,4 +82,21 @@ func (s settingSource) resolveSecuritySettings(o *nodeOptions) (err error) {
 		}
 	}
 	return nil
+}
+
+// missingSecurityFiles returns the names of the files that a security directory needs to enable all protections.
+func missingSecurityFiles(s *httpnode.Security) (names []string) {
+	if cmp.Or(s.Secret, s.SecretFile, s.CAFile) == "" { // without a secret, peers authenticate by certificate
+		names = append(names, clusterSecretName)
+	}
+	if s.CertFile == "" {
+		names = append(names, certName)
+	}
+	if s.KeyFile == "" {
+		names = append(names, keyName)
+	}
+	if s.ClientsFile == "" {
+		names = append(names, clientsName)
+	}
+	return names
 }

@@ -233,7 +233,8 @@ func TestInvalidSecuritySettings(t *testing.T) {
 		args      []string
 		says      string
 	}{
-		{map[string]string{"CERTS_DIR": dir}, nil, "contains no certificates or secrets"},
+		{map[string]string{"CERTS_DIR": dir}, nil, "lacks cluster-secret, tls.crt, tls.key and clients;"},
+		{map[string]string{"CERTS_DIR": filepath.Dir(file(t, caName, "")), "TLS_CERT": "x", "TLS_KEY": "x"}, nil, "lacks clients;"},
 		{map[string]string{"CLUSTER_SECRET": "short"}, nil, "must have at least 24"},
 		{map[string]string{"CLUSTER_SECRET": "certificates"}, nil, "requires a certificate"},
 		{map[string]string{"TLS_CERT": "x"}, nil, "a TLS certificate and its key must be set together"},
@@ -251,5 +252,36 @@ func TestInvalidSecuritySettings(t *testing.T) {
 		if code, _, said := runWithEnv(t, test.variables, test.args...); code != exitUsage || !strings.Contains(said, test.says) {
 			t.Errorf("%v %v: exit code %d, %s", test.variables, test.args, code, said)
 		}
+	}
+}
+
+// TestProtectionsSurviveRestore copies the data of a secured node in each possible way. No copy may start open.
+func TestProtectionsSurviveRestore(t *testing.T) {
+	tier.Slow(t)
+	t.Parallel()
+	dir := t.TempDir()
+	in := func(name string) string { return filepath.Join(dir, name) }
+	address := ports.For(t, 1)[0]
+	command(t, exitOK, "certs", in("certs"), "127.0.0.1")
+	c := newStoppedCluster(t, in("data"), []string{address}, "CERTS_DIR="+in("certs"))
+	c.start(t, 0)
+	c.waitReady(t)
+	command(t, exitOK, "put", "card", "4111", "--endpoints", address, "--certs-dir", in("certs"))
+	command(t, exitOK, "backup", "--cluster", address, in("cluster.backup"), "--certs-dir", in("certs"))
+	client, header := operatorTLSClient(t, in("certs"))
+	ofNode, _ := client.Send("https://"+address, "GET", "/sequitur/backup", "", header...) // it is not JSON; restore validates it
+	terminate(t, c.Nodes[0])
+	command(t, exitOK, "backup", "--data-dir", c.DataDir(0), in("stopped.backup"))
+
+	command(t, exitOK, "restore", in("cluster.backup"), "--data-dir", in("cluster"))
+	command(t, exitOK, "restore", writeInput(t, ofNode.Text), "--data-dir", in("node"))
+	command(t, exitOK, "restore", in("stopped.backup"), "--data-dir", in("stopped"))
+	command(t, exitOK, "recover", c.DataDir(0), "--data-dir", in("recovered"))
+	for _, data := range []string{c.DataDir(0), in("cluster"), in("node"), in("stopped"), in("recovered")} {
+		settings := []string{"SOCKET_ADDRESS=" + address, "DATA_DIR=" + data}
+		wantExit(t, startBy(t, nil, settings...), exitUsage, "with ", "peer authentication", "TLS for clients", "client authentication")
+		allowed := startBy(t, nil, append(settings, "SECURITY_DOWNGRADE=allow")...)
+		c.until(t, 0, keysPath+"card", isOK)
+		terminate(t, allowed)
 	}
 }

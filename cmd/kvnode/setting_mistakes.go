@@ -1,7 +1,7 @@
 package main
 
 import (
-	"log/slog"
+	"errors"
 	"regexp"
 	"slices"
 	"strconv"
@@ -10,41 +10,53 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
-// warnOfMistakes logs a warning for each variable of environ that looks like a misspelled setting, and for each value
-// that looks unintended. It rejects nothing, because the environment may be shared with other programs. It
-// returns the warnings for the node's status, which have no values.
-func (s settingSource) warnOfMistakes(logger *slog.Logger, environ []string) (warnings []string) {
-	settings := new(nodeOptions).settings()
-	names := newSettingNames(append(settings, setting{flag: clusterSecret}))
+// clientTestsSwitch enables the tests of the Python and TypeScript clients. With another value, it resembles CLIENTS.
+const clientTestsSwitch = "SEQUITUR_CLIENTS=1"
+
+// checkMistakes returns a usage error that names each variable of environ that looks like a misspelled setting, and each
+// setting whose value looks unintended.
+func (s settingSource) checkMistakes(environ []string) error {
+	return errors.Join(s.checkVariableNames(environ), s.checkValues())
+}
+
+// checkVariableNames rejects the variables of environ that resemble a setting. It does not print their values, which may
+// be secrets.
+func (s settingSource) checkVariableNames(environ []string) (err error) {
+	names := newSettingNames(append(new(nodeOptions).settings(), setting{flag: clusterSecret}))
 	for _, variable := range environ {
 		name, value, _ := strings.Cut(variable, "=")
+		value = trimQuotesAndSpace(value)
 		flag := names.resembledBy(name)
-		if value = trimQuotesAndSpace(value); flag == "" || value == "" {
+		if flag == "" || value == "" || variable == clientTestsSwitch {
 			continue
 		}
-		// The variable may be the source of the setting, as in --zone=$KVNODE_ZONE. Its value may be a secret.
-		if actual, _ := s.lookup(flag); actual != value {
-			logger.Warn("an environment variable is ignored, but resembles a setting; rename it if it is meant for kvnode", "variable", name, "setting", envVarName(flag))
-			warnings = append(warnings, "the variable "+name+" is ignored, but resembles "+envVarName(flag))
+		// A flag would override the variable even if it were spelled correctly. The variable may also be the source of the
+		// setting, as in ZONE=$KVNODE_ZONE.
+		if actual, _ := s.lookup(flag); s.cmd.Flags().Changed(flag) || actual == value {
+			continue
 		}
+		const format = "the variable %s is not a setting, but resembles %s; rename it, or unset it if it is meant for another program"
+		err = errors.Join(err, usagef(format, name, envVarName(flag)))
 	}
-	for _, one := range settings {
-		value, name := s.lookup(one.flag)
+	return err
+}
+
+// checkValues rejects the values that are valid, but would be taken more literally than they were meant.
+func (s settingSource) checkValues() (err error) {
+	for _, one := range new(nodeOptions).settings() {
+		value, _ := s.lookup(one.flag)
 		if mistake := mistakeInValue(value); mistake != "" {
-			logger.Warn("the value of a setting includes "+mistake+", which is used literally", "setting", name, "value", value)
-			warnings = append(warnings, "the value of "+name+" includes "+mistake)
+			err = errors.Join(err, s.invalidValueError(one.flag, "a value without "+mistake+" is expected"))
 		}
 	}
-	value, name := s.lookup(maxMemory)
-	if n, err := strconv.ParseUint(value, 10, 64); err == nil && n < 1<<20 {
-		logger.Warn("the memory limit has no unit, so it is a number of bytes, and the node will reject all values; add a unit such as MiB", "setting", name, "value", value)
-		warnings = append(warnings, "the value of "+name+" has no unit, so it is a number of bytes")
+	limit, _ := s.lookup(maxMemory)
+	if bytes, bad := strconv.ParseUint(limit, 10, 64); bad == nil && bytes < 1<<20 {
+		err = errors.Join(err, s.invalidValueError(maxMemory, "that is a number of bytes, so add a unit such as MiB"))
 	}
 	if secret, name := s.lookup(clusterSecret); slices.ContainsFunc(strings.Fields(secret), strayQuote.MatchString) {
-		logger.Warn("the cluster secret includes a quotation mark, which is used literally", "setting", name)
-		warnings = append(warnings, "the value of "+name+" includes a quotation mark")
+		err = errors.Join(err, usagef("%s has a stray quotation mark; remove it, or use CLUSTER_SECRET_FILE if it is part of the secret", name))
 	}
-	return warnings
+	return err
 }
 
 var (
@@ -62,7 +74,7 @@ func mistakeInValue(value string) string {
 	case auth.HasPlaceholder(value):
 		return "an unexpanded reference"
 	case strayQuote.MatchString(value):
-		return "a quotation mark"
+		return "a stray quotation mark"
 	}
 	return ""
 }

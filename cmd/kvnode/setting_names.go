@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -8,8 +9,11 @@ import (
 
 // foreignVariables are close to the name of a setting, but have a meaning of their own in other programs.
 var foreignVariables = []string{
-	"CLIENT", "CLIENT_OS", "NO_PAGER", "NOPAGER", "PHYSICAL_PORT", "SOCKS_ADDR", "SOCKS_ADDRESS", "SOCKS5_ADDR", "SOCKS5_ADDRESS",
+	"CLIENT", "CLIENT_OS", "NO_PAGER", "NOPAGER", "SOCKS_ADDR", "SOCKS_ADDRESS", "SOCKS5_ADDR", "SOCKS5_ADDRESS",
 }
+
+// serviceLink matches the variables that Kubernetes adds for each service, and Docker for each linked container.
+var serviceLink = regexp.MustCompile(`_(SERVICE_HOST|PORT|NAME)$|_(PORT|ENV)_`)
 
 // wordVariants maps other forms of a word to the one in the names of settings.
 var wordVariants = map[string]string{
@@ -35,11 +39,12 @@ func newSettingNames(settings []setting) (names settingNames) {
 }
 
 // resembledBy returns the flag of the setting that variable is probably meant to be. It returns "" if variable is
-// spelled correctly, or resembles no setting. Of prefixes, it ignores only this program's own, so that AWS_REGION or
-// the NAME_ENV_ZONE of a linked container resemble nothing.
+// spelled correctly, or resembles no setting. Of prefixes, it ignores only this program's own, so that AWS_REGION
+// resembles nothing.
 func (names settingNames) resembledBy(variable string) string {
 	isExact := func(n settingName) bool { return n.variable == variable }
-	if strings.HasPrefix(variable, "_") || slices.Contains(foreignVariables, variable) || slices.ContainsFunc(names, isExact) {
+	isForeign := strings.HasPrefix(variable, "_") || slices.Contains(foreignVariables, variable) || serviceLink.MatchString(variable)
+	if isForeign || slices.ContainsFunc(names, isExact) {
 		return ""
 	}
 	words := wordsOfName(variable)

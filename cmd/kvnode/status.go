@@ -42,8 +42,8 @@ node too.
 It exits with 1 if any node is down, does not respond, is not serving, or does not yet have its share of the data. It
 also exits with 1 for any problem that needs a person, such as a bad link, a slow or full disk, a missing quorum, lasting
 lag, replicas that differed, a wrong clock, an expiring certificate, a misspelled zone, or an upgrade that has been
-incomplete for a day. Each problem has one line below the table. So has each warning, such as a variable that resembles
-a setting, which does not affect the exit code.
+incomplete for a day. Each problem has one line below the table. So has each warning, such as a placement risk, which
+does not affect the exit code.
 
 Columns:
   keys             the number of keys that the node holds

@@ -23,6 +23,7 @@ const allowMissingShards = "allow-missing-shards"
 // stoppedNodes holds the open data directories that kvnode recover and kvnode backup --data-dir read.
 type stoppedNodes struct {
 	directories []*disk.ReadOnlyDirectory
+	protections []string // of any of the directories
 	plan        *recovery.Plan
 }
 
@@ -45,6 +46,7 @@ func readStoppedNodes(ctx context.Context, env environment, dirs []string, allow
 			return nil, classifyDiskError(err)
 		}
 		n.directories = append(n.directories, d)
+		n.protections = sortedSet(append(n.protections, d.Protections...))
 		for _, db := range d.Databases {
 			inputs[i] = append(inputs[i], db.ForRecovery())
 		}
@@ -100,7 +102,7 @@ func (n *stoppedNodes) header() backup.Header {
 	report := &n.plan.Report
 	return backup.Header{
 		Scope: backup.ScopeCluster, Cluster: report.Cluster, Time: report.Time, Expected: report.Keys, Clock: uint64(n.plan.Clock),
-		WithRecords: true, WithGuards: true,
+		WithRecords: true, WithGuards: true, Protections: strings.Join(n.protections, " "),
 	}
 }
 
@@ -116,6 +118,7 @@ func (n *stoppedNodes) writeImports(ctx context.Context, env environment, w *imp
 		return "", err
 	}
 	b := identifyBackup(&backupFileReport{Header: n.header(), checksum: checksum.Checksum()})
+	w.protections = n.protections
 	return formatBackupID(b), w.complete(w.part.endRecords(b))
 }
 

@@ -65,28 +65,23 @@ func TestZones(t *testing.T) {
 	}
 }
 
-// TestMistakesAreReported starts a cluster in which each node has a different mistake.
+// TestMistakesAreReported starts a cluster whose nodes have misspelled locations.
 func TestMistakesAreReported(t *testing.T) {
 	tier.Slow(t)
 	t.Parallel()
 	addresses := loopbackAddresses(t, 3)
 	c := newStoppedCluster(t, "", addresses, "REGION=eu")
-	for i, own := range []string{"ZONE=a DATADIR=x", "ZONE=A", "ZONE=b LEADER_REGION=ue"} {
+	for i, own := range []string{"ZONE=a", "ZONE=A", "ZONE=b LEADER_REGION=ue"} {
 		c.start(t, i, strings.Fields(own)...)
 	}
 	want := []string{
 		`problem (misspelled-location): the zones "a"`, `problem (misspelled-location): LEADER_REGION is "ue"`,
-		"warning: the variable DATADIR is ignored, but resembles DATA_DIR (" + addresses[0] + ")",
 	}
 	output := wantStatus(t, addresses[0], exitFailed, want...)
 	if strings.Count(output, "differ only in case") != 1 || strings.Contains(output, "To survive") {
 		t.Errorf("want one line about the zones, and no advice for another risk:\n%s", output)
 	}
 	poll.Until(t, "the metrics count both mistakes", func() bool { return c.metrics(t, 2)[`sequitur_problems{kind="misspelled-location"}`] == 2 })
-	terminate(t, c.Nodes[0])
-	if log := c.Nodes[0].Log(); !strings.Contains(log, `"variable":"DATADIR"`) {
-		t.Errorf("the log lacks the misspelled variable:\n%s", log)
-	}
 }
 
 // TestHosts starts a cluster on three hosts, lets two nodes exchange theirs, and follows the advice of kvnode status.

@@ -67,6 +67,10 @@ type Header struct {
 	Clock uint64 `json:"clock,omitempty,string"` // a hybrid time that the restored cluster's timestamps must exceed, or 0
 	Stale string `json:"stale,omitempty"`        // the reason why a snapshot of a cluster may lack acknowledged writes, or ""
 
+	// Protections lists, separated by spaces, the security features that a node needs to serve the entries. See
+	// disk.Log.SetProtections.
+	Protections string `json:"protections,omitempty"`
+
 	WithRecords bool `json:"-"` // with ScopeCluster: entries may be idempotency records; encoded in the format number
 	WithGuards  bool `json:"-"` // entries may be guarded; encoded likewise. With ScopeCluster, it implies WithRecords
 }

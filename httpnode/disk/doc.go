@@ -16,6 +16,7 @@
 //	write_pacing.go       slowing down gradually when compactions fall behind
 //	data_directory.go     the lock, marker and format; unusable directories; setting corrupt data aside
 //	protections.go        remembering that the node has run with TLS or authentication
+//	private_files.go      keeping other users from reading the files
 //	removed_directory.go  detecting a directory that is removed or replaced; inodes: file_id_unix.go, file_id_other.go
 //	file_id_linux.go      the cheaper check that follows each sync; file_id_nonlinux.go has none
 //	set_aside.go          keeping the records of an earlier incarnation until they are replaced

@@ -48,7 +48,7 @@ func CheckRestoreTarget(fs vfs.FS, dir string) error {
 	}
 	if isPartialRestore(fs, dir) {
 		names = slices.DeleteFunc(names, func(name string) bool {
-			return name == markerName || name == storeName || name == watermarkName
+			return slices.Contains([]string{markerName, storeName, watermarkName, protectionsName, protectionsName + tmpSuffix}, name)
 		})
 	}
 	if other := firstUnexpectedFile(names); other != "" {
@@ -91,9 +91,11 @@ func (l *Log) prepareDirectoryForRestore() error {
 	if err == nil {
 		err = l.fs.RemoveAll(l.path(storeName))
 	}
-	if err == nil {
-		if err = l.fs.Remove(l.path(watermarkName)); errors.Is(err, os.ErrNotExist) {
-			err = nil
+	for _, name := range []string{watermarkName, protectionsName} {
+		if err == nil {
+			if err = l.fs.Remove(l.path(name)); errors.Is(err, os.ErrNotExist) {
+				err = nil
+			}
 		}
 	}
 	return l.wrapErrorForOperator(err)

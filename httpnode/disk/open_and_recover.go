@@ -96,9 +96,9 @@ type Log struct {
 	postponeTimer *time.Timer // calls Hurry after maxPostpone; nil before Start
 }
 
-// Open locks the data directory, creating it if necessary. It does not modify a directory that it rejects. It returns
-// ErrForeign, ErrPartial, ErrNewer, ErrInUse or an operating system error, with a message that suggests a remedy. The
-// caller must close the log.
+// Open locks the data directory, creating it if necessary, and makes its files private. It does not modify a directory
+// that it rejects. It returns ErrForeign, ErrPartial, ErrNewer, ErrInUse or an operating system error, with a message
+// that suggests a remedy. The caller must close the log.
 func Open(dir string, options Options) (*Log, error) {
 	l := newLog(dir, options)
 	if err := l.open(); err != nil {
@@ -121,7 +121,7 @@ func newLog(dir string, options Options) *Log {
 	l.reclaim.wanted = make(chan struct{}, 1)
 	l.turn = make(chan struct{}, 1)
 	if l.fs == nil {
-		l.fs = vfs.Default
+		l.fs = privateFS{vfs.Default}
 	}
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
@@ -134,6 +134,7 @@ func (l *Log) open() (err error) {
 	if err := l.lockDirectory(); err != nil {
 		return err
 	}
+	l.makeFilesPrivate()
 	if l.watermark, l.known, err = openWatermark(l.fs, l.path(watermarkName)); err != nil {
 		return errors.Join(l.wrapErrorForOperator(err), l.lock.Close())
 	}

@@ -20,3 +20,6 @@ func (l *Log) Protections() ([]string, error) {
 func (l *Log) SetProtections(names []string) error {
 	return l.writeSmallFile(protectionsName, strings.Join(names, "\n")+"\n")
 }
+
+// SetProtections is like Log.SetProtections. It must be called before Complete.
+func (f *RestoreWriter) SetProtections(names []string) error { return f.log.SetProtections(names) }

@@ -24,6 +24,9 @@ type ReadOnlyDirectory struct {
 	// Databases holds the node's current records, if it has any, followed by those that were set aside, newest first.
 	Databases []*Database
 
+	// Protections holds the names that Log.SetProtections has stored, unless their file is damaged.
+	Protections []string
+
 	lock io.Closer
 }
 
@@ -68,6 +71,11 @@ func OpenReadOnly(dir string) (_ *ReadOnlyDirectory, err error) {
 		names = []string{name}
 	default:
 		return nil, fmt.Errorf("%w: %s has no file %s", ErrForeign, dir, markerName)
+	}
+	if err == nil {
+		if d.Protections, err = l.Protections(); isDamage(err) {
+			err = nil
+		}
 	}
 	slices.SortFunc(names, func(a, b string) int {
 		return cmp.Or(cmp.Compare(incarnationNumber(b), incarnationNumber(a)), strings.Compare(b, a))

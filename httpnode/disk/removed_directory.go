@@ -4,8 +4,6 @@ import (
 	"errors"
 	"os"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/sequitur-kv/sequitur/internal/base/errno"
 )
 
@@ -47,7 +45,7 @@ func (s *pebbleStore) trackWAL(path string) (size int64) {
 // file system prove nothing, and are left to the writes.
 func (s *pebbleStore) checkDirectory() error {
 	wal := s.wal.Load()
-	if wal == nil || s.room.fs == vfs.Default && wal.id != (fileID{}) && quickIDOf(wal.path) == wal.id {
+	if wal == nil || isSystemFS(s.room.fs) && wal.id != (fileID{}) && quickIDOf(wal.path) == wal.id {
 		return nil
 	}
 	info, err := s.room.fs.Stat(wal.path)

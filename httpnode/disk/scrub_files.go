@@ -188,7 +188,7 @@ func readTable(f sstable.ReadableFile, read func(*sstable.Reader) error) (err er
 }
 
 func (c *fileCheck) open(path string) (pacedFile, error) {
-	if runtime.GOOS == "windows" && c.log.fs == vfs.Default { // os.Open would keep Pebble from renaming or removing the file
+	if runtime.GOOS == "windows" && isSystemFS(c.log.fs) { // os.Open would keep Pebble from renaming or removing the file
 		f, err := os.OpenInRoot(filepath.Split(path))
 		return pacedFile{osFile{f}, c}, err
 	}

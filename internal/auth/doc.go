@@ -16,5 +16,5 @@
 //	audit.go                  the audit log and its rotation
 //	certificate_authority.go  issuing and renewing certificates
 //	certificate_expiry.go     expiry warnings
-//	mistakes.go               logging an unexpanded secret, and a certificate that peers will reject
+//	mistakes.go               recognizing an unexpanded secret, and a certificate that peers will reject
 package auth

@@ -24,7 +24,7 @@ type Guard struct {
 	nextExpiryWarning time.Time // earliest time of the next expiry warning
 
 	// The findings of logMistakes and logReloadError, for other goroutines.
-	isRejected, hasPlaceholder, cannotReload atomic.Bool
+	isRejected, cannotReload atomic.Bool
 
 	watching sync.WaitGroup
 	stop     chan struct{}

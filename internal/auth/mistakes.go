@@ -28,9 +28,6 @@ func (g *Guard) logMistakes(now time.Time) {
 		return
 	}
 	g.checked = s
-	if g.hasPlaceholder.Store(HasPlaceholder(string(g.loaded.secret))); g.hasPlaceholder.Load() {
-		g.logger.Warn("the cluster secret contains an unexpanded ${...}, $(...) or similar reference, so it is easy to guess; replace it with a random secret")
-	}
 	if s.clientsErr != nil {
 		g.logger.Error("the clients file is valid only if its CR characters do not end lines, so clients may be missing; correct the file", "error", s.clientsErr)
 	}
@@ -67,17 +64,11 @@ func (g *Guard) Fault() string {
 }
 
 // Warnings describes the likely mistakes in the node's files.
-func (g *Guard) Warnings() (warnings []string) {
-	if g == nil {
+func (g *Guard) Warnings() []string {
+	if g == nil || g.current.Load().clientsErr == nil {
 		return nil
 	}
-	if g.hasPlaceholder.Load() {
-		warnings = append(warnings, "the log has a warning about the cluster secret")
-	}
-	if g.current.Load().clientsErr != nil {
-		warnings = append(warnings, "the clients file has CR characters that do not end lines, so clients may be missing")
-	}
-	return warnings
+	return []string{"the clients file has CR characters that do not end lines, so clients may be missing"}
 }
 
 // checkCertificateOf returns the error with which a node that has cred would reject a node that has other.

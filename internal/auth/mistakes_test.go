@@ -50,9 +50,6 @@ func TestHasPlaceholder(t *testing.T) {
 
 func TestUnexpandedSecret(t *testing.T) {
 	const reference = "${THE_SECRET_OF_THE_CLUSTER}"
-	if _, logged := startGuard(t, Config{Secret: reference}); !strings.Contains(logged.String(), "unexpanded") || strings.Contains(logged.String(), reference) {
-		t.Errorf("at startup, the log has %q", logged)
-	}
 	file := filepath.Join(t.TempDir(), "secret")
 	writeFile(t, file, []byte(NewSecret()))
 	g, logged := startGuard(t, Config{SecretFile: file})
@@ -60,11 +57,14 @@ func TestUnexpandedSecret(t *testing.T) {
 	for range 4 {
 		g.reload()
 	}
-	if strings.Count(logged.String(), "unexpanded") != 1 {
-		t.Errorf("after a reload, the log has %q", logged)
+	if !strings.Contains(logged.String(), "unexpanded") || g.Fault() == "" {
+		t.Errorf("after a reload, the fault is %q, and the log has %q", g.Fault(), logged)
 	}
-	if _, err := New(Config{Secret: "$(cat secret)"}, g.logger); err == nil || !strings.Contains(err.Error(), "unexpanded") {
-		t.Errorf("a short reference: %v", err)
+	for _, secret := range []string{reference, "$(cat secret)"} {
+		_, err := New(Config{Secret: secret}, g.logger)
+		if err == nil || !strings.Contains(err.Error(), "unexpanded") || strings.Contains(err.Error(), secret) {
+			t.Errorf("%s: %v", secret, err)
+		}
 	}
 }
 

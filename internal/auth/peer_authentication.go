@@ -50,7 +50,7 @@ func newPeerAuth(config *Config, files *fileContents, s *serverTLS) (p peerAuth,
 		case keywordCertificates:
 			cred, err = certificateCredential(config, files, s)
 		default:
-			if cred, err = secretCredential(word); err != nil && HasPlaceholder(string(files.secret)) {
+			if cred, err = secretCredential(word); HasPlaceholder(string(files.secret)) { // it would be easy to guess
 				err = errors.New("the cluster secret contains an unexpanded ${...}, $(...) or similar reference; replace it with a random secret")
 			}
 		}
