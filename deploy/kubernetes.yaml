@@ -118,6 +118,9 @@ spec:
             - name: PHYSICAL_HOST
               valueFrom:
                 fieldRef: {fieldPath: spec.nodeName}
+            # These networks have full access without credentials. Narrow them to those of your pods and clients.
+            - name: OPEN_TO
+              value: 0.0.0.0/0,::/0
             # Enables TLS and authentication if the secret described at the top exists.
             - name: CERTS_DIR
               valueFrom:

@@ -13,8 +13,9 @@ import (
 	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
-// Security configures TLS and authentication. The zero value allows all access. Peer authentication works only if the
-// node is served by Run, not if the caller serves Handler itself.
+// Security configures TLS and authentication. The zero value allows all access from the networks that
+// Config.OpenTo describes. Peer authentication works only if the node is served by Run, not if the caller serves
+// Handler itself.
 type Security = auth.Config
 
 // checkAuthExemptPaths returns an error if a URL path in paths is not one of the health and metrics endpoints, which

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -86,9 +87,15 @@ type Config struct {
 	// Warnings lists likely mistakes in the settings from which this Config was made. The node shows them in its status.
 	Warnings []string
 
-	// AllowedHosts lists the host names under which clients reach the node. If it is not empty, a request with another
-	// Host header gets 403, which protects the node against DNS rebinding. IP addresses, localhost and the hosts of the
-	// node's address and ListenAddress are always allowed. Ports are ignored, and "*" allows all hosts.
+	// OpenTo lists the networks whose clients and peers may use the node without credentials, besides its own machine
+	// and the networks of its container. Others get 403, except for Doors.OpenPaths. A node that accepts unauthenticated
+	// peers does not start if a member's address is outside all of these.
+	OpenTo []netip.Prefix
+
+	// AllowedHosts lists further host names under which clients reach the node. IP addresses, the names of members,
+	// names without a dot, and those under .localhost, .internal, .svc and .cluster.local are always allowed. A request
+	// for another host gets 403, which protects the node against DNS rebinding. If the list is empty, that applies
+	// only to requests that have neither TLS nor credentials. Ports are ignored, and "*" allows all hosts.
 	AllowedHosts []string
 
 	// NoPage disables the web page that browsers get at the node's root URL.

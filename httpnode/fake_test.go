@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -103,11 +104,18 @@ func respondingMachine(response core.Response, asked *[]core.Request) *fakeMachi
 
 const testAddress = "127.0.0.1:8081"
 
+// openToHTTPTest returns config with the source and the host of httptest.NewRequest allowed.
+func openToHTTPTest(config Config) Config {
+	config.OpenTo = append(config.OpenTo, netip.MustParsePrefix("192.0.2.1/32"))
+	config.AllowedHosts = append(config.AllowedHosts, "example.com")
+	return config
+}
+
 // fakeNode returns a started node that runs m.
 func fakeNode(t testing.TB, m stateMachine, config Config) *Node {
 	t.Helper()
 	config.Machine.Address = testAddress
-	n, err := New(config)
+	n, err := New(openToHTTPTest(config))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,13 +128,17 @@ func fakeNode(t testing.TB, m stateMachine, config Config) *Node {
 	return n
 }
 
-// do serves one request; header is a list of names and values.
+// do serves one request from the node's machine; header is a list of names and values.
 func do(h http.Handler, method, target, body string, header ...string) *httptest.ResponseRecorder {
 	var reader io.Reader
 	if body != "" {
 		reader = strings.NewReader(body)
 	}
 	r := httptest.NewRequestWithContext(context.Background(), method, target, reader)
+	r.RemoteAddr = "127.0.0.1:1234"
+	if r.URL.Host == "" {
+		r.Host = testAddress
+	}
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Add(header[i], header[i+1])
 	}

@@ -9,7 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sequitur-kv/sequitur/core/view"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
+	"github.com/sequitur-kv/sequitur/internal/auth"
 )
 
 // A page of another site can make a browser send two kinds of requests to a node. It can submit a form. And it can make
@@ -19,13 +21,20 @@ import (
 // anyHost is the entry of Config.AllowedHosts that allows all hosts.
 const anyHost = "*"
 
-// rejectForeignRequests is middleware that rejects requests for hosts that are not allowed, and cross-site forms.
-func rejectForeignRequests(hosts hostList, next http.Handler) http.Handler {
+// rejectForeignRequests is middleware that rejects requests from networks that are not served, requests for hosts that
+// are not allowed, and cross-site forms. It must run after the authentication of peers.
+func (n *Node) rejectForeignRequests(next http.Handler) http.Handler {
 	origins := http.NewCrossOriginProtection()
+	hosts := listedHosts(&n.config)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		isOpen := n.needsNoCredentials(r)
+		checksHost := isOpen && r.TLS == nil || len(n.config.AllowedHosts) > 0 // a certificate lacks the other site's name
 		var reason string
 		switch {
-		case !hosts.allows(r.Host):
+		case isOpen && !n.isFromServedNetwork(r) && !slices.Contains(n.config.Doors.OpenPaths, r.URL.Path):
+			reason = fmt.Sprintf("The address %s is not allowed. %s", hostName(r.RemoteAddr), openToAdvice)
+			w.Header().Set("Connection", "close")
+		case checksHost && !n.allowsHost(hosts, r.Host):
 			reason = fmt.Sprintf("The host %.100q is not allowed; add it to the node's --host-allowlist (HOST_ALLOWLIST)", hostName(r.Host))
 		case r.Method == http.MethodPost && origins.Check(r) != nil && !needsPreflight(r):
 			reason = "A cross-site POST requires Content-Type: application/json. Nothing was written"
@@ -43,6 +52,29 @@ func rejectForeignRequests(hosts hostList, next http.Handler) http.Handler {
 	})
 }
 
+// needsNoCredentials reports whether the node has not authenticated the sender of r, and will not ask it to.
+func (n *Node) needsNoCredentials(r *http.Request) bool {
+	if r.URL.Path == peers.Path {
+		return !auth.IsAuthenticatedPeer(r.TLS)
+	}
+	return !n.guard.AuthenticatesClients()
+}
+
+// isFromServedNetwork reports whether the sender of r may use the node without credentials. It checks each connection
+// only once.
+func (n *Node) isFromServedNetwork(r *http.Request) bool {
+	conn := connOf(r)
+	if conn != nil && conn.isServed.Load() {
+		return true
+	}
+	ip, err := netip.ParseAddr(hostName(r.RemoteAddr))
+	isServed := err != nil || n.networks.contains(ip) // a pipe or a Unix socket has no IP address
+	if conn != nil {
+		conn.isServed.Store(isServed)
+	}
+	return isServed
+}
+
 // needsPreflight reports whether a browser sends a preflight request before it sends the POST r to another site, as it
 // does for every PUT and DELETE. The node never allows such a write, but a proxy may.
 func needsPreflight(r *http.Request) bool {
@@ -50,28 +82,29 @@ func needsPreflight(r *http.Request) bool {
 	return kind == jsonType[0]
 }
 
-// hostList holds the allowed host names, in the form that hostName returns. Nil allows all hosts.
-type hostList []string
-
-func newHostList(c *Config) hostList {
-	if len(c.AllowedHosts) == 0 || slices.Contains(c.AllowedHosts, anyHost) {
-		return nil
-	}
-	names := hostList{hostName(c.Machine.Address), hostName(c.ListenAddress)}
-	for _, host := range c.AllowedHosts {
+// listedHosts returns the host names in the node's settings, in the form that hostName returns.
+func listedHosts(c *Config) (names []string) {
+	for _, host := range slices.Concat([]string{c.Machine.Address, c.ListenAddress}, c.Machine.View, c.AllowedHosts) {
 		names = append(names, hostName(host))
 	}
 	return names
 }
 
-// allows reports whether the node serves a request with the given Host header. No other site can own an IP address or a
-// loopback name, and only programs other than browsers omit the header.
-func (l hostList) allows(host string) bool {
-	if l == nil || host == "" {
+// allowsHost reports whether the node serves a request with the given Host header.
+func (n *Node) allowsHost(listed []string, host string) bool {
+	name := hostName(host)
+	if slices.Contains(listed, name) || isPrivateHost(name) || slices.Contains(listed, anyHost) {
 		return true
 	}
-	name := hostName(host)
-	return slices.Contains(l, name) || loopbackIPForName(name) != "" || isIPAddress(name)
+	c := n.engine.currentConfiguration()
+	return c != nil && slices.ContainsFunc(c.Members, func(m view.Member) bool { return hostName(m.Address) == name })
+}
+
+// isPrivateHost reports whether name is of a kind that no other site can own in the public DNS. That includes the empty
+// name, which no browser sends.
+func isPrivateHost(name string) bool {
+	return !strings.Contains(name, ".") || isIPAddress(name) || loopbackIPForName(name) != "" ||
+		strings.HasSuffix(name, ".internal") || strings.HasSuffix(name, ".svc") || strings.HasSuffix(name, ".cluster.local")
 }
 
 // hostName returns host in lower case, without a port, brackets or a final dot.

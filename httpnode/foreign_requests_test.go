@@ -3,10 +3,11 @@ package httpnode
 import (
 	"fmt"
 	"net/http"
-	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/sequitur-kv/sequitur/core"
 	"github.com/sequitur-kv/sequitur/httpnode/internal/peers"
 )
 
@@ -44,7 +45,7 @@ func TestForeignRequestsOnConnection(t *testing.T) {
 
 // TestProxyMayAllowOtherSites sends the requests that follow a preflight request to a proxy.
 func TestProxyMayAllowOtherSites(t *testing.T) {
-	h := realNode(t, Config{}).Handler()
+	h := realNode(t, Config{AllowedHosts: []string{"proxy.test"}}).Handler()
 	for _, method := range []string{http.MethodPut, http.MethodGet, http.MethodDelete} {
 		w := do(h, method, "http://proxy.test"+keyX, `{"value":1}`, "Origin", "http://app.test", "Sec-Fetch-Site", "cross-site")
 		if w.Code >= http.StatusBadRequest {
@@ -54,34 +55,37 @@ func TestProxyMayAllowOtherSites(t *testing.T) {
 }
 
 func TestAllowedHosts(t *testing.T) {
-	status := func(allowed []string, host string) int {
-		config := Config{AllowedHosts: allowed, ListenAddress: "inner.test:8085"}
-		config.Machine.Address = "node1:8085"
-		r := httptest.NewRequest(http.MethodGet, "/", http.NoBody)
-		r.Host = host
-		w := httptest.NewRecorder()
-		rejectForeignRequests(newHostList(&config), http.HandlerFunc(serveOptions)).ServeHTTP(w, r)
-		return w.Code
-	}
-	list := []string{"KV.example.com", "proxy.test:8443"}
-	for _, host := range []string{
-		"kv.example.com", "kv.EXAMPLE.com.:443", "proxy.test", "node1:8085", "node1:8081", "inner.test:8085",
-		"localhost", "localhost:8081", "app.localhost", "127.0.0.1:8081", "192.0.2.1", "[::1]", "[2001:db8::1]:8085", "",
-	} {
-		if got := status(list, host); got != http.StatusNoContent {
-			t.Errorf("the host %q gets %d", host, got)
-		}
-	}
-	for _, host := range []string{"example.com", "a.kv.example.com", "kv.example.com.other.test", "localhost.other.test", "127.0.0.1.other.test:8081", "node2:8085"} {
-		if got := status(list, host); got != http.StatusForbidden {
-			t.Errorf("the host %q gets %d", host, got)
-		}
-		for _, open := range [][]string{nil, {"kv.test", anyHost}} {
-			if got := status(open, host); got != http.StatusNoContent {
-				t.Errorf("with the list %q, the host %q gets %d", open, host, got)
+	check := func(config Config, want int, hosts ...string) {
+		t.Helper()
+		config.ListenAddress = "inner.test:8085"
+		config.Machine = core.Config{Address: "node1.test:8085", View: []string{"node2.test:8085"}}
+		config.Dialer = noNetwork{}
+		h := idleNode(t, config).Handler()
+		for _, host := range hosts {
+			if w := do(h, http.MethodGet, "http://"+host+healthPath, ""); w.Code != want {
+				t.Errorf("with the list %q, the host %q gets %d, want %d", config.AllowedHosts, host, w.Code, want)
 			}
 		}
 	}
+	private := []string{
+		"node1.test:8081", "node2.test", "inner.test:8085", "node3:8085", "localhost", "localhost:8081", "app.localhost",
+		"127.0.0.1:8081", "192.0.2.1", "[::1]", "[2001:db8::1]:8085", "host.docker.internal", "kv.store.svc", "kv.store.svc.cluster.local.", "",
+	}
+	listed := []string{"kv.example.com", "kv.EXAMPLE.com.:443", "proxy.test"}
+	foreign := []string{
+		"example.com", "a.kv.example.com", "kv.example.com.other.test", "localhost.other.test", "127.0.0.1.other.test:8081",
+		"kv.internal.other.test", "other.notsvc",
+	}
+	check(Config{}, http.StatusOK, private...)
+	check(Config{}, http.StatusForbidden, slices.Concat(listed, foreign)...)
+	list := []string{"KV.example.com", "proxy.test:8443"}
+	check(Config{AllowedHosts: list}, http.StatusOK, slices.Concat(private, listed)...)
+	check(Config{AllowedHosts: list}, http.StatusForbidden, foreign...)
+	check(Config{AllowedHosts: []string{"kv.test", anyHost}}, http.StatusOK, foreign...)
+
+	secured := Security{ClientsFile: emptyClientsFile(t)}
+	check(Config{Doors: secured}, http.StatusOK, foreign...)
+	check(Config{Doors: secured, AllowedHosts: list}, http.StatusForbidden, foreign...)
 }
 
 func TestMalformedAllowedHosts(t *testing.T) {

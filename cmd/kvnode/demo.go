@@ -43,11 +43,7 @@ func runDemo(parent context.Context, env environment) error {
 	defer cancel()
 	begin := time.Now()
 	logger := slog.New(slog.NewTextHandler(env.stderr, &slog.HandlerOptions{Level: slog.LevelError}))
-	shared := httpnode.Config{
-		Logger:       logger,
-		Machine:      core.Config{ShardCount: demoShards},
-		AllowedHosts: []string{"localhost"},
-	}
+	shared := httpnode.Config{Logger: logger, Machine: core.Config{ShardCount: demoShards}}
 	store, addresses, err := newClusterOnFreePorts(shared, demoNodes)
 	if err != nil {
 		return err

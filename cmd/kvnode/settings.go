@@ -20,6 +20,7 @@ type nodeOptions struct {
 	inMemory                          bool
 	debugAddress, logFormat, logLevel string
 	securityDir, openPaths            string
+	openNetworks                      []string
 	excludedClusters                  []string
 	expectedCluster                   string
 	acceptedLosses                    []string
@@ -91,8 +92,10 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"security-downgrade", (*string)(&o.SecurityDowngrade), "`POLICY` if the data directory has been used with " +
 				"TLS or authentication that is now missing: refuse to start, report a problem, or allow it from now on (default report)"},
 			{"audit-log", &o.Doors.AuditFile, "record membership changes, shard changes and backups in `FILE`, with client and outcome (default the node's log)"},
-			{"host-allowlist", &o.AllowedHosts, "serve only requests for these comma-separated host `NAMES`, " +
-				"for the node's own address, for localhost and for IP addresses; this protects against DNS rebinding (default any host)"},
+			{openTo, &o.openNetworks, "also serve clients and peers without credentials from these comma-separated `NETWORKS`, " +
+				"such as 10.0.0.0/24 (default only this machine or its container network)"},
+			{"host-allowlist", &o.AllowedHosts, "also serve requests for these comma-separated host `NAMES`, or * for all " +
+				"(default IP addresses, members and private names, or any host with TLS or client authentication)"},
 			{"open-paths", &o.openPaths, "`PATHS` among /healthz, /readyz, /startupz and /metrics that need no client secret, or none (default the first three)"},
 		}},
 		{"Logging and debugging", []setting{
@@ -130,6 +133,7 @@ const (
 	certsDir      = "certs-dir"
 	tlsCert       = "tls-cert"
 	tlsCA         = "tls-ca"
+	openTo        = "open-to"
 
 	idempotencyWindow = "idempotency-window"
 	excludeCluster    = "exclude-cluster"
@@ -164,6 +168,9 @@ func (s settingSource) readNodeOptions() (*nodeOptions, error) {
 	if o.Machine.AcceptedLosses, ok = parseIDs(o.acceptedLosses); !ok {
 		return nil, s.invalidValueError(acceptDataLoss, "ids of 16 hexadecimal digits are expected, as kvnode status prints them")
 	}
+	if o.OpenTo, ok = parseNetworks(o.openNetworks); !ok {
+		return nil, s.invalidValueError(openTo, "IP addresses or networks such as 10.0.0.0/24 are expected, or 0.0.0.0/0,::/0 for all")
+	}
 	if o.expectedCluster != "" {
 		ids, ok := parseIDs([]string{o.expectedCluster})
 		if !ok || ids[0] == 0 {
@@ -190,6 +197,21 @@ func parseIDs(texts []string) (ids []uint64, ok bool) {
 		ids = append(ids, id)
 	}
 	return ids, true
+}
+
+// parseNetworks parses networks in CIDR notation, and single IP addresses. It rejects those that no client can match.
+func parseNetworks(texts []string) (networks []netip.Prefix, ok bool) {
+	for _, text := range texts {
+		network, err := netip.ParsePrefix(text)
+		if ip, bad := netip.ParseAddr(text); bad == nil && !ip.IsUnspecified() && ip.Zone() == "" {
+			network, err = ip.Prefix(ip.BitLen())
+		}
+		if err != nil || network.Addr().Is4In6() {
+			return nil, false
+		}
+		networks = append(networks, network)
+	}
+	return networks, true
 }
 
 // resolveAddresses sets and validates the address and the listen address of a single node.

@@ -88,6 +88,19 @@ func TestValues(t *testing.T) {
 	checkEqual(t, "generated Secret", m.secret.Name, "")
 }
 
+func TestOpenNetworks(t *testing.T) {
+	const all = "0.0.0.0/0,::/0"
+	for values, want := range map[string]string{
+		"tls: {enabled: false}": all,
+		"tls: {enabled: true}":  "",
+		"tls: {enabled: false}, extraEnv: [{name: OPEN_TO, value: 10.0.0.0/8}]":      "10.0.0.0/8",
+		"tls: {enabled: true}, extraEnv: [{name: CLUSTER_SECRET, value: open next}]": all,
+		"tls: {enabled: true}, extraEnv: [{name: CLUSTER_SECRET, value: old next}]":  "",
+	} {
+		checkEqual(t, values, helmInstall(t, values).environment(t, "sequitur-0", "host")["OPEN_TO"], want)
+	}
+}
+
 func TestBadValues(t *testing.T) {
 	for values, want := range map[string]string{
 		"replicaCount: 3":                    "'replicaCount' not allowed",

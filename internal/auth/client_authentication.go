@@ -28,6 +28,9 @@ func (g *Guard) AllowsPlaintext(path string) bool {
 	return g == nil || g.config.PlainToo || g.current.Load().server == nil || slices.Contains(g.config.OpenPaths, path)
 }
 
+// AuthenticatesClients reports whether a clients file decides what each client may do.
+func (g *Guard) AuthenticatesClients() bool { return g != nil && g.current.Load().clients != nil }
+
 // Authorize authenticates the client of a request and checks that it has the permission for the keys with the given
 // prefix. The client is nil if the request needs no authentication.
 func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string) (*Client, *Denial) {

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -93,6 +94,11 @@ func (c *Conn) TLS() *tls.ConnectionState {
 		c.tlsState.Store(new(secured.ConnectionState()))
 	}
 	return c.tlsState.Load()
+}
+
+// IsAuthenticatedPeer reports whether state, a result of Conn.TLS, is that of a peer that has presented a credential.
+func IsAuthenticatedPeer(state *tls.ConnectionState) bool {
+	return state != nil && strings.HasPrefix(state.NegotiatedProtocol, peerProtocol)
 }
 
 // AcceptsPeerMessages reports whether the other end of the connection is allowed to send peer messages. If a

@@ -16,7 +16,7 @@ import (
 // another, it has its own name and its own data.
 func foreignEnv() []string {
 	address := fmt.Sprint("staging:", port)
-	return []string{"SOCKET_ADDRESS=" + address, "VIEW=" + address, "SHARD_COUNT=1", "DATA_DIR=staging", "LOG_FORMAT=text"}
+	return []string{"SOCKET_ADDRESS=" + address, "VIEW=" + address, "SHARD_COUNT=1", "DATA_DIR=staging", openToAll, "LOG_FORMAT=text"}
 }
 
 // adaptToReuse completes a case whose last operation is reuse. A new client that knows only the reused address would

@@ -85,6 +85,9 @@ func (r *run) bootServer(b netsim.Boot[message]) *server {
 	return s
 }
 
+// openToAll lets the other simulated machines use a node without credentials. Earlier releases ignore it.
+const openToAll = "OPEN_TO=0.0.0.0/0"
+
 // configure applies the wanted settings to the next process.
 func (s *server) configure() {
 	r := s.run
@@ -99,7 +102,7 @@ func (s *server) configure() {
 	if s.running.previous {
 		*s.process = *r.previous
 	}
-	env := []string{"SOCKET_ADDRESS=" + r.address(int(s.id)), "VIEW=" + r.addresses(), "LOG_FORMAT=text"}
+	env := []string{"SOCKET_ADDRESS=" + r.address(int(s.id)), "VIEW=" + r.addresses(), openToAll, "LOG_FORMAT=text"}
 	if int(s.id) < r.nodes {
 		env = append(env, fmt.Sprint("SHARD_COUNT=", r.shards))
 	}

@@ -31,6 +31,16 @@
 - name: CERTS_DIR
   value: /doors
 {{- end }}
+{{- $isOpen := not .Values.tls.enabled -}}
+{{- range .Values.extraEnv -}}
+  {{- /* A cluster stays open while it is being secured. */ -}}
+  {{- $isOpen = or $isOpen (and (eq .name "CLUSTER_SECRET") (has "open" (splitList " " (toString .value)))) -}}
+{{- end }}
+{{- if $isOpen }}
+# The chart cannot know the networks of the pods.
+- name: OPEN_TO
+  value: 0.0.0.0/0,::/0
+{{- end }}
 - name: SECURITY_DOWNGRADE
   value: refuse
 # A terminating pod still receives requests for a moment.

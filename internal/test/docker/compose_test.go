@@ -65,6 +65,11 @@ func TestCompose(t *testing.T) {
 	}
 	must("up", "--detach", "--no-build")
 
+	published := rig.docker(t, "ps", "--filter=label=com.docker.compose.project="+rig.prefix, "--format={{.Ports}}")
+	if strings.Count(published, "->") != nodes || strings.Count(published, "127.0.0.1:") != nodes {
+		t.Errorf("want one port on the loopback for each node:\n%s", published)
+	}
+
 	const all = "node1:8085,node2:8085,node3:8085,node4:8085,node5:8085,node6:8085"
 	c := newClient(rig.ctx)
 	for _, url := range urls {

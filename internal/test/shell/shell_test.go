@@ -84,7 +84,7 @@ func plan(t *testing.T, flags ...string) lab.Plan[program.Message] {
 	kvnode.Port = 8085
 	boot := func(b netsim.Boot[program.Message]) *program.Node {
 		node := kvnode.With()
-		node.Env = []string{"SOCKET_ADDRESS=" + b.Names[b.ID] + ":8085", "VIEW=n1:8085,n2:8085,n3:8085", "SHARD_COUNT=1"}
+		node.Env = []string{"SOCKET_ADDRESS=" + b.Names[b.ID] + ":8085", "VIEW=n1:8085,n2:8085,n3:8085", "SHARD_COUNT=1", "OPEN_TO=0.0.0.0/0"}
 		return node.Boot(b)
 	}
 	return lab.Plan[program.Message]{

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package httpnode
+
+func vethIndexes() []int { return nil }
