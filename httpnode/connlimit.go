@@ -109,7 +109,7 @@ type limitedConn struct {
 	spare         *spareConn // nil if it was accepted within the limit
 	closed        atomic.Bool
 	isServed      atomic.Bool // its source is known to be in the servedNetworks
-	writeDeadline time.Time // the write deadline; zero: none
+	writeDeadline time.Time   // the write deadline; zero: none
 	// lastRead holds the bytes that the last Read returned, for explaining a malformed request. It points into the read
 	// buffer of net/http, which stays unchanged while net/http writes its error response.
 	lastRead []byte

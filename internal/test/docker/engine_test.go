@@ -107,14 +107,15 @@ func (e *engine) run(t, owner *testing.T, name string, args ...string) {
 func (e *engine) name(short string) string { return e.prefix + "-" + short }
 
 // network creates a /16 network and returns the first two octets of its address. It prefers 10.10.
-func (e *engine) network(t *testing.T, name string) (subnet string) {
+func (e *engine) network(t *testing.T, name string, options ...string) (subnet string) {
 	t.Helper()
 	name = e.name(name)
 	var err error
 	for i := 10; i < 200; i++ {
 		subnet = fmt.Sprintf("10.%d", i)
 		if !taken(t, subnet) {
-			if _, err = command(e.ctx, "docker", "network", "create", "--subnet="+subnet+".0.0/16", name); err == nil {
+			args := append([]string{"network", "create", "--subnet=" + subnet + ".0.0/16", name}, options...)
+			if _, err = command(e.ctx, "docker", args...); err == nil {
 				break
 			}
 		}
