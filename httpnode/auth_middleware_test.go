@@ -157,7 +157,7 @@ func TestPrefixes(t *testing.T) {
 		}
 	}
 	for _, line := range []string{"client=app method=GET path=/sequitur/backup status=403", "client=app method=PUT path=/key-value-store-view status=403",
-		"client=ann method=PUT path=/key-value-store-view status=400", "path=/sequitur/snapshot status=403 remote=192.0.2.1:1234 prefix=private/"} {
+		"client=ann method=PUT path=/key-value-store-view status=400", "path=/sequitur/snapshot status=403 remote=127.0.0.1:1234 prefix=private/"} {
 		poll.Until(t, line, func() bool { return strings.Contains(logged.String(), line) })
 	}
 }

@@ -25,7 +25,7 @@ func listen(t testing.TB) net.Listener {
 func nodeOnListener(t testing.TB, listener net.Listener, m stateMachine, config Config) *Node {
 	t.Helper()
 	config.Machine.Address, config.Listener = listener.Addr().String(), listener
-	n, err := New(config)
+	n, err := New(openToHTTPTest(config))
 	if err != nil {
 		t.Fatal(err)
 	}
