@@ -28,7 +28,7 @@ func (n *Node) rejectForeignRequests(next http.Handler) http.Handler {
 	hosts := listedHosts(&n.config)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isOpen := n.needsNoCredentials(r)
-		checksHost := isOpen && r.TLS == nil || len(n.config.AllowedHosts) > 0 // a certificate lacks the other site's name
+		checksHost := isOpen && r.TLS == nil || len(n.config.AllowedHosts) > 0 // TLS already prevents DNS rebinding
 		var reason string
 		switch {
 		case isOpen && !n.isFromServedNetwork(r) && !slices.Contains(n.config.Doors.OpenPaths, r.URL.Path):
@@ -52,7 +52,7 @@ func (n *Node) rejectForeignRequests(next http.Handler) http.Handler {
 	})
 }
 
-// needsNoCredentials reports whether the node has not authenticated the sender of r, and will not ask it to.
+// needsNoCredentials reports whether r would be served without authentication.
 func (n *Node) needsNoCredentials(r *http.Request) bool {
 	if r.URL.Path == peers.Path {
 		return !auth.IsAuthenticatedPeer(r.TLS)

@@ -43,7 +43,7 @@ const hostNetworksLifetime = time.Second
 // container's own address and its subnet. They are single addresses, because real networks use the same ranges.
 var engineAddresses = []netip.Addr{
 	netip.MustParseAddr("192.168.65.1"),  // the gateway of Docker Desktop's virtual machine
-	netip.MustParseAddr("192.168.127.1"), // that of Podman's
+	netip.MustParseAddr("192.168.127.1"), // the gateway of Podman's virtual machine
 	netip.MustParseAddr("10.0.2.2"),      // the host in slirp4netns, for rootless Docker and Podman
 	netip.MustParseAddr("169.254.1.2"),   // the host in pasta, for rootless Podman
 }
@@ -133,7 +133,7 @@ func (s *servedNetworks) checkMembers(addresses []string) error {
 		case err == nil:
 			resolved[i] = []netip.Addr{ip}
 		case len(host().subnets) > 0 && !strings.Contains(name, "."):
-			// This is the name of a container. Until that runs, the engine asks other DNS servers, which may know it too.
+			// This is the name of a container. Until that runs, an outside DNS server may resolve it to another address.
 		default:
 			lookups.Go(func() { resolved[i], _ = s.lookup(ctx, "ip", name) })
 		}

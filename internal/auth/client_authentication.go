@@ -28,7 +28,7 @@ func (g *Guard) AllowsPlaintext(path string) bool {
 	return g == nil || g.config.PlainToo || g.current.Load().server == nil || slices.Contains(g.config.OpenPaths, path)
 }
 
-// AuthenticatesClients reports whether a clients file decides what each client may do.
+// AuthenticatesClients reports whether the node has a clients file.
 func (g *Guard) AuthenticatesClients() bool { return g != nil && g.current.Load().clients != nil }
 
 // Authorize authenticates the client of a request and checks that it has the permission for the keys with the given

@@ -96,7 +96,7 @@ func (c *Conn) TLS() *tls.ConnectionState {
 	return c.tlsState.Load()
 }
 
-// IsAuthenticatedPeer reports whether state, a result of Conn.TLS, is that of a peer that has presented a credential.
+// IsAuthenticatedPeer reports whether state, a result of Conn.TLS, belongs to a peer with a valid credential.
 func IsAuthenticatedPeer(state *tls.ConnectionState) bool {
 	return state != nil && strings.HasPrefix(state.NegotiatedProtocol, peerProtocol)
 }
