@@ -121,6 +121,12 @@ spec:
             # These networks have full access without credentials. Narrow them to those of your pods and clients.
             - name: OPEN_TO
               value: 0.0.0.0/0,::/0
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
+            # The names of the clients' Service. Add any others under which clients reach the nodes without TLS.
+            - name: HOST_ALLOWLIST
+              value: sequitur,sequitur.$(POD_NAMESPACE),sequitur.$(POD_NAMESPACE).svc,sequitur.$(POD_NAMESPACE).svc.cluster.local
             # Enables TLS and authentication if the secret described at the top exists.
             - name: CERTS_DIR
               valueFrom:

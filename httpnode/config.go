@@ -94,8 +94,8 @@ type Config struct {
 
 	// AllowedHosts lists further host names under which clients reach the node. IP addresses, the names of members,
 	// names without a dot, and those under .localhost, .internal, .svc and .cluster.local are always allowed. A request
-	// for another host gets 403, which protects the node against DNS rebinding. If the list is empty, that applies
-	// only to requests that have neither TLS nor credentials. Ports are ignored, and "*" allows all hosts.
+	// without TLS for another host gets 403, which protects the node against DNS rebinding. A node with client
+	// authentication checks hosts only if the list is not empty. Ports are ignored, and "*" allows all hosts.
 	AllowedHosts []string
 
 	// NoPage disables the web page that browsers get at the node's root URL.

@@ -86,6 +86,11 @@ func TestAllowedHosts(t *testing.T) {
 	secured := Security{ClientsFile: emptyClientsFile(t)}
 	check(Config{Doors: secured}, http.StatusOK, foreign...)
 	check(Config{Doors: secured, AllowedHosts: list}, http.StatusForbidden, foreign...)
+
+	h := realNode(t, Config{AllowedHosts: list}).Handler()
+	if w := do(h, http.MethodGet, "https://other.test"+healthPath, ""); w.Code != http.StatusOK {
+		t.Errorf("a request over TLS gets %d", w.Code)
+	}
 }
 
 func TestMalformedAllowedHosts(t *testing.T) {

@@ -124,7 +124,12 @@ func (m *manifest) environment(t *testing.T, pod, host string) map[string]string
 
 func (m *manifest) environmentOf(t *testing.T, container core.Container, pod, host string) map[string]string {
 	t.Helper()
-	fields := map[string]string{"metadata.name": pod, "spec.nodeName": host, "metadata.labels['" + core.LabelTopologyZone + "']": ""}
+	fields := map[string]string{
+		"metadata.name":      pod,
+		"metadata.namespace": namespace,
+		"spec.nodeName":      host,
+		"metadata.labels['" + core.LabelTopologyZone + "']": "",
+	}
 	known := map[string]string{}
 	for _, v := range container.Env {
 		if _, ok := known[v.Name]; ok {

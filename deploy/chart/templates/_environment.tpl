@@ -40,6 +40,14 @@
 # The chart cannot know the networks of the pods.
 - name: OPEN_TO
   value: 0.0.0.0/0,::/0
+- name: POD_NAMESPACE
+  valueFrom:
+    fieldRef: {fieldPath: metadata.namespace}
+{{- $name := include "sequitur.name" . }}
+{{- $service := print $name ".$(POD_NAMESPACE)" }}
+# The names of the clients' Service.
+- name: HOST_ALLOWLIST
+  value: {{ $name }},{{ $service }},{{ $service }}.svc,{{ $service }}.svc.{{ .Values.tls.clusterDomain }}
 {{- end }}
 - name: SECURITY_DOWNGRADE
   value: refuse
