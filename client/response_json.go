@@ -2,9 +2,10 @@ package client
 
 import (
 	"bytes"
-	"encoding/json"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/sequitur-kv/sequitur/internal/deepjson"
 )
 
 // Package json passes over its input twice, one function call per byte, and a value would go through it once in the
@@ -16,7 +17,7 @@ func (a *nodeResponse) decode(text []byte) error {
 		*a = quick
 		return nil
 	}
-	return json.Unmarshal(text, a)
+	return deepjson.Unmarshal(text, a)
 }
 
 // decodeCommonFields decodes a successful response about one key, as a node formats it. It returns false for anything

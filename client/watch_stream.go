@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sequitur-kv/sequitur/client/internal/policy"
+	"github.com/sequitur-kv/sequitur/internal/deepjson"
 )
 
 // How long a stream may be idle before the watch fails over to another node.
@@ -140,15 +141,11 @@ func (s *eventStream) close() {
 // advance replaces s.event with the next event.
 func (s *eventStream) advance() *Error {
 	s.event = watchEvent{}
-	switch err := s.readEvent(&s.event); {
-	case err == nil:
-		s.event.asOf = s.eventFreshnessTime(&s.event)
-		return nil
-	case strings.Contains(err.Error(), "exceeded max depth"): // every node would send the same event
-		return &Error{Code: Invalid, Node: s.node.baseURL, Reason: "a watched value is nested too deeply to decode", Cause: err}
-	default:
+	if err := s.readEvent(&s.event); err != nil {
 		return noResponseError(s.ctx, s.node, "", err)
 	}
+	s.event.asOf = s.eventFreshnessTime(&s.event)
+	return nil
 }
 
 func (s *eventStream) readEvent(e *watchEvent) error {
@@ -161,7 +158,7 @@ func (s *eventStream) readEvent(e *watchEvent) error {
 		case "id":
 			e.id = text
 		case "data":
-			if err := json.Unmarshal([]byte(text), e); err != nil {
+			if err := deepjson.Unmarshal([]byte(text), e); err != nil {
 				return err
 			}
 			if isForeignToken(e.Token, s.identity.current()) {

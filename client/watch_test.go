@@ -207,20 +207,6 @@ func (s *switchingTransport) closeAfter(text string) {
 	}
 }
 
-// TestWatchReportsDeepValue stores a value that a node accepts, but that is too deep for encoding/json inside an event.
-func TestWatchReportsDeepValue(t *testing.T) {
-	t.Parallel()
-	store := storetest.Start(t, 1, 1).Client()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	wantErr(t, store.Put(ctx, "deep", json.RawMessage(strings.Repeat("[", 9999)+strings.Repeat("]", 9999))), nil)
-	var last error
-	for _, err := range store.Watch(ctx, "") {
-		last = err
-	}
-	wantErr(t, last, client.Invalid)
-}
-
 // Programs may have literals of Step without field names, which another field would break.
 var _ = client.Step(struct {
 	All     bool

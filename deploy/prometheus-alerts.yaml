@@ -319,14 +319,6 @@ groups:
           summary: "{{ $labels.instance }} has a certificate that peers reject, or cannot load its security files"
           runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#bad-credentials
 
-      - alert: SequiturSecurityDowngrade
-        expr: sequitur_problems{kind="security-downgrade"} > 0
-        for: 2m
-        labels: {severity: critical}
-        annotations:
-          summary: "{{ $labels.instance }} runs without the TLS or authentication that it had before"
-          runbook_url: https://github.com/sequitur-kv/sequitur/blob/main/docs/store/runbook.md#security-downgrade
-
       # The limit suits daily backups. The age is 0 before the first one, and negative if the clocks have gone back.
       - alert: SequiturBackupOverdue
         expr: max by (job) (abs(sequitur_backup_age_seconds)) > 26 * 3600

@@ -61,7 +61,7 @@ func TestEveryRouteRequiresAuth(t *testing.T) {
 		for _, method := range methods {
 			refused := func(status int, header ...string) {
 				t.Helper()
-				w := do(n.Handler(), method, path, `{"value":1}`, header...)
+				w := do(n.Handler(), method, path, bodyFor(method), header...)
 				if w.Code != status || strings.Contains(w.Body.String(), "127.0.0.1") || w.Header().Get(tokenHeader) != "" {
 					t.Errorf("%s %s %.30q: %d %s", method, path, header, w.Code, w.Body)
 				}
@@ -152,7 +152,7 @@ func TestPrefixes(t *testing.T) {
 		if row.secret != "" {
 			header = []string{"Authorization", "Bearer " + row.secret}
 		}
-		if w := do(n.Handler(), row.method, row.path, `{"value":1}`, header...); w.Code != row.status {
+		if w := do(n.Handler(), row.method, row.path, bodyFor(row.method), header...); w.Code != row.status {
 			t.Errorf("%s %s with %.5q: %d %s, want %d", row.method, row.path, row.secret, w.Code, w.Body, row.status)
 		}
 	}

@@ -84,9 +84,6 @@ type Config struct {
 	// that replaces another at the same addresses needs that while members of the old one may still run.
 	ExcludedClusters []uint64
 
-	// Warnings lists likely mistakes in the settings from which this Config was made. The node shows them in its status.
-	Warnings []string
-
 	// OpenTo lists the networks whose clients and peers may use the node without credentials, besides its own machine
 	// and the networks of its container. Others get 403, except for Doors.OpenPaths. A node that accepts unauthenticated
 	// peers does not start if a member's address is outside all of these.
@@ -115,7 +112,7 @@ type Config struct {
 }
 
 // Check validates the configuration. It rejects malformed addresses, limits that are out of range, and a shard count
-// that leaves fewer than two nodes per shard. A single node with one shard is allowed, for trying out the store.
+// that leaves fewer than two nodes per shard. One node suffices for a single shard, or if the replica count is 1.
 func (c Config) Check() error {
 	if err := c.SecurityDowngrade.check(); err != nil {
 		return err
@@ -154,7 +151,10 @@ func (c Config) Check() error {
 		return fmt.Errorf("httpnode: the replica count must be from 1 to %d, got %d", view.MaxReplicaCount, c.Machine.ReplicaCount)
 	case shards < 0:
 		return fmt.Errorf("httpnode: the shard count must be at least 1, got %d", shards)
-	case shards > 1 && len(nodes) < 2*shards:
+	case c.Machine.ReplicaCount == 1 && len(nodes) < shards:
+		return fmt.Errorf("httpnode: %d shards of one replica need at least %[1]d nodes; the view (%s) has %d; use fewer shards or more nodes",
+			shards, strings.Join(nodes, ", "), len(nodes))
+	case c.Machine.ReplicaCount != 1 && shards > 1 && len(nodes) < 2*shards:
 		return fmt.Errorf("httpnode: %d shards need at least %d nodes, two for each shard; the view (%s) has %d; use fewer shards or more nodes. To join an existing cluster, omit the shard count",
 			shards, 2*shards, strings.Join(nodes, ", "), len(nodes))
 	}

@@ -47,7 +47,9 @@
 //	connlimit.go             the connection limit; JSON error responses for malformed HTTP
 //	open_file_limit_unix.go  the process's file descriptor limit (open_file_limit_other.go elsewhere)
 //	cluster_identity.go      rejecting requests that are meant for another cluster
-//	foreign_requests.go      rejecting cross-site forms, and hosts that are not allowed
+//	foreign_requests.go      rejecting cross-site forms, and networks and hosts that are not allowed
+//	served_networks.go       the networks that need no credentials
+//	veth_linux.go            the interfaces of a container's networks (veth_other.go elsewhere)
 //	auth_middleware.go       TLS, permissions and auditing (package internal/auth); --open-paths; the secret cookie
 //	requestlog.go            request logging, and rejecting requests during shutdown
 //	requestid.go             X-Request-Id
@@ -66,7 +68,8 @@
 //	lease_wait.go            the POST that waits for a lease
 //	change_parser.go         parsing and validating one change of a POST or a transaction
 //	change_execution.go      executing a POST, a transaction or an idempotent write, and its JSON response
-//	request_options.go       w=, ttl=, until= (checked here) and Idempotency-Key; rejected options such as nx and ex
+//	request_form.go          rejecting unknown parameters and fields
+//	request_options.go       the options of each request on keys, such as w, ttl and until (checked here); Idempotency-Key
 //	record_deadlines.go      deadlines in the time of the cluster, and releasing idempotency records
 //	read_options.go          the options that make a read use a quorum
 //	conditional_headers.go   If-Match, If-None-Match and ETag; 304 and 412

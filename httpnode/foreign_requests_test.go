@@ -47,7 +47,7 @@ func TestForeignRequestsOnConnection(t *testing.T) {
 func TestProxyMayAllowOtherSites(t *testing.T) {
 	h := realNode(t, Config{AllowedHosts: []string{"proxy.test"}}).Handler()
 	for _, method := range []string{http.MethodPut, http.MethodGet, http.MethodDelete} {
-		w := do(h, method, "http://proxy.test"+keyX, `{"value":1}`, "Origin", "http://app.test", "Sec-Fetch-Site", "cross-site")
+		w := do(h, method, "http://proxy.test"+keyX, bodyFor(method), "Origin", "http://app.test", "Sec-Fetch-Site", "cross-site")
 		if w.Code >= http.StatusBadRequest {
 			t.Errorf("%s: %d %s", method, w.Code, w.Body)
 		}

@@ -32,6 +32,7 @@ type Node struct {
 	clients   *clientAPI
 	receiver  *peers.Receiver
 	placement *placementMonitor
+	networks  *servedNetworks
 	handler   http.Handler
 	listener  atomic.Pointer[limitListener] // nil until Run
 	guard     *auth.Guard                   // nil if the node is not secured
@@ -63,9 +64,14 @@ func New(config Config) (*Node, error) {
 	if n.guard, err = auth.New(config.Doors, n.logger); err != nil {
 		return nil, fmt.Errorf("httpnode: %w", err)
 	}
+	n.networks = newServedNetworks(config.OpenTo)
 	if n.required, err = n.applyDowngradePolicy(); err != nil {
 		n.guard.Close()
 		return nil, fmt.Errorf("httpnode: %w", err)
+	}
+	if err = n.checkMembersAreServed(append([]string{n.Address()}, config.Machine.View...)); err != nil {
+		n.guard.Close()
+		return nil, err
 	}
 	n.lifetime, n.cancel = context.WithCancel(context.Background())
 	n.streams, n.endStreams = context.WithCancel(n.lifetime)
@@ -148,6 +154,10 @@ func (n *Node) bootMachine() error {
 	restore := newRestoreCheck(machine.PendingImportSizes, time.Now())
 	n.engine.restore = restore
 	n.engine.start(machine, position)
+	// The machine adopts its stored configuration only in its first step.
+	if err = n.checkMembersAreServed(n.addedMembers(n.engine.currentConfiguration())); err != nil {
+		return err
+	}
 	if restore.keys > 0 {
 		n.background.Go(func() { n.startImportsOnceTheyFit(n.lifetime) })
 	}

@@ -26,7 +26,7 @@ import (
 func realNode(t testing.TB, config Config) *Node {
 	t.Helper()
 	config.Machine.Address = testAddress
-	n, err := New(config)
+	n, err := New(openToHTTPTest(config))
 	if err != nil {
 		t.Fatal(err)
 	}

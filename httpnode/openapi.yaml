@@ -1911,7 +1911,7 @@ components:
             replicas-differed, disk-damaged, unreadable-keys, volume-missing, volume-outdated, second-cluster,
             tombstones-blocked, replacement-blocked, removal-blocked, missing-replica, restore-too-large, restore-incomplete,
             data-set-aside, data-lost, disk-full, memory-full, records-full, directory-removed, clone, wrong-clock, clock-lead,
-            misspelled-location, certificate-expiry, bad-credentials and security-downgrade. Later releases may add kinds.
+            misspelled-location, certificate-expiry and bad-credentials. Later releases may add kinds.
         member: {type: string, description: "The other end of a link, the node of a disk, or the node that lags or is down."}
         shard-id: {type: string, description: "The shard that has no quorum or misses a replica, or whose commands fail."}
         text: {type: string, description: A description for the operator.}

@@ -91,7 +91,7 @@ func (n *Node) routes(a *clientAPI) []route {
 }
 
 // newRouter returns a router that matches the decoded path exactly as it was sent. It neither cleans paths nor
-// redirects, because slashes and dots can be part of a key. It checks the host and the origin of every request.
+// redirects, because slashes and dots can be part of a key. It checks each request's source, host and origin.
 func (n *Node) newRouter(routes []route) http.Handler {
 	router := &httprouter.Router{
 		HandleMethodNotAllowed: true,
@@ -108,7 +108,7 @@ func (n *Node) newRouter(routes []route) http.Handler {
 			router.HEAD(t.path, handle) // net/http leaves the body out
 		}
 	}
-	return rejectForeignRequests(newHostList(&n.config), withKeyShortcuts(router))
+	return n.rejectForeignRequests(withKeyShortcuts(router))
 }
 
 // withKeyShortcuts serves the most frequent routes without a search of router, which allocates the parameters. Their

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -41,11 +40,6 @@ func snapshotKeyPrefix(r *http.Request, _ httprouter.Params) string {
 // serveSnapshot sends the keys under a prefix in the backup format. If it fails after the header, the stream lacks
 // its summary, and a trailer gives the reason.
 func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, params httprouter.Params) {
-	query, err := url.ParseQuery(r.URL.RawQuery)
-	if err != nil || len(query) > 1 || len(query["prefix"]) != len(query) {
-		writeError(w, r, http.StatusBadRequest, fmt.Sprintf("The query is %.100q; only one URL-encoded prefix is allowed", r.URL.RawQuery))
-		return
-	}
 	e := h.node.engine
 	prefix := snapshotKeyPrefix(r, params)
 	reason := e.notServingReason()
@@ -93,7 +87,7 @@ func (h *snapshotHandler) serveSnapshot(w http.ResponseWriter, r *http.Request, 
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Trailer", backup.ErrorTrailer)
 	setNoStore(w)
-	err = writeSnapshot(ctx, w, header, &snapshot)
+	err := writeSnapshot(ctx, w, header, &snapshot)
 	if errors.Is(err, errSnapshotOutdated) {
 		time.AfterFunc(snapshotRetryGrace, e.pauseTombstoneCollection())
 	}

@@ -52,7 +52,7 @@ func TestExportAndImport(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, "SHARD_COUNT=2", "MAX_KEY_LENGTH=50", "MAX_VALUE_SIZE=100000")
 	ctx := context.Background()
-	deep := strings.Repeat("[", 9_999) + strings.Repeat("]", 9_999)
+	deep := strings.Repeat("[", api.MaxValueDepth) + strings.Repeat("]", api.MaxValueDepth)
 	lines := []string{`{"key":"%s-1","value":1.0}`, `{"key":"%s-é😀","value":{"b":"ü","a":[null]}}`, `{"key":"%s/.. &+%%","value":"\ud800"}`, `{"key":"%s<","value":` + deep + `}`}
 	for i := range 2000 {
 		lines = append(lines, fmt.Sprintf(`{"key":"%%s:%04d","value":%d}`, i, i))

@@ -90,7 +90,7 @@ func (o *nodeOptions) settingGroups() []settingGroup {
 			{"tls-optional", &o.Doors.PlainToo, "also accept clients without TLS, while they migrate"},
 			{"clients", &o.Doors.ClientsFile, "`FILE` of clients and their permissions; kvnode client generates its lines"},
 			{"security-downgrade", (*string)(&o.SecurityDowngrade), "`POLICY` if the data directory has been used with " +
-				"TLS or authentication that is now missing: refuse to start, report a problem, or allow it from now on (default report)"},
+				"TLS or authentication that is now missing: refuse to start, or allow it from now on (default refuse)"},
 			{"audit-log", &o.Doors.AuditFile, "record membership changes, shard changes and backups in `FILE`, with client and outcome (default the node's log)"},
 			{openTo, &o.openNetworks, "also serve clients and peers without credentials from these comma-separated `NETWORKS`, " +
 				"such as 10.0.0.0/24 (default only this machine or its container network)"},

@@ -30,7 +30,7 @@ func (s *statefulSet) restoreAs(name, restore string, input []byte) *statefulSet
 		s.failHost(host)
 	}
 	s.service.Close()
-	values := "name: " + name + ", restore: {" + restore
+	values := withTLS + ", name: " + name + ", restore: {" + restore
 	m := helmInstall(s.t, values+"}")
 	s.runJob(m, m.restore.Spec, input)
 	m.restore.Status.Succeeded = 1

@@ -175,11 +175,11 @@ func (g *Guard) logReloadError(message string) {
 	g.lastErr = message
 }
 
-// LogConfig logs the security configuration at startup. It logs a warning if TLS or authentication is partly or
-// entirely off, unless local is set, which means that only this host can reach the node.
+// LogConfig logs the security configuration at startup. It logs a warning if TLS or authentication is partly
+// off, unless local is set, which means that only this host can reach the node.
 func (g *Guard) LogConfig(logger *slog.Logger, local bool) {
 	if g == nil {
-		new(loadedConfig).log(new(Config), logger, "TLS and authentication are off, so anyone who can reach the port has full access; see kvnode certs --help", local)
+		logger.Info("TLS and authentication are off, so the node serves only its own machine or container network, and those of --open-to")
 		return
 	}
 	g.current.Load().log(&g.config, logger, "security configuration", local)

@@ -16,7 +16,16 @@ export function decode<T>(text: string): T {
   const isRounded = (token: string) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token;
   const marked = text.replace(STRING_OR_NUMBER, (token) => (isRounded(token) ? `"${prefix}${token}"` : token));
   const isMarked = (part: unknown): part is string => typeof part === "string" && part.startsWith(prefix);
-  return JSON.parse(marked, (_, part: unknown) => (isMarked(part) ? BigInt(part.slice(prefix.length)) : part));
+  // A reviver would recurse, and nodes up to release 0.7.0 stored values of up to 10,000 levels.
+  const root: { value: T } = { value: JSON.parse(marked) };
+  const containers: Record<string, unknown>[] = [root];
+  for (const container of containers) {
+    for (const [name, part] of Object.entries(container)) {
+      if (isMarked(part)) container[name] = BigInt(part.slice(prefix.length));
+      else if (part && typeof part === "object") containers.push(part as Record<string, unknown>);
+    }
+  }
+  return root.value;
 }
 
 /** Returns a value as JSON. Fails with "invalid" if that would lose data at any depth. */

@@ -110,7 +110,7 @@ var storePolicies = []packagePolicy{
 		packages: "./client",
 		allow: []string{
 			"./client/internal/policy", "./core/causal", "./core/codec", "./core/shard", "./internal/base/bytesvalue",
-			"./internal/base/cookie", "./internal/base/inlinehttp",
+			"./internal/base/cookie", "./internal/base/inlinehttp", "./internal/deepjson",
 		},
 		testAllow: []string{"./client/storetest", "./core/hidden", "./core/hlc", "./core/token", "./internal/test/nodeproc"},
 	},

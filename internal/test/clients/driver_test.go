@@ -34,6 +34,7 @@ var cases = map[string]func(*testing.T, *driver){
 	"watch needs session": testWatchNeedsSession,
 	"elements of Go":      testElementsOfGo, "long lease": testLongLease,
 	"unsupported node": testUnsupportedNode, "middleware": testMiddleware, "watch resumes by id": testWatchResumesByID,
+	"deep value":  testDeepValue,
 	"listed tags": testListedTags, "comparison by value": testComparisonByValue, "huge number": testHugeNumber,
 	"expiry": testExpiringCountersAndSets, "slow upload": testSlowUpload, "torn page": testTornPage, "transact": testTransact,
 	"leave queue": testLeaveQueue, "rejected wait": testRejectedWait, "lease with changes": testLeaseWithChanges,

@@ -50,6 +50,36 @@ func testHugeNumber(t *testing.T, d *driver) {
 	c.do("step").returns(step(false, object{"k": 1}))
 }
 
+// deepeningWriter replaces the string "deep" in a response with a value that only release 0.7.0 would have stored.
+type deepeningWriter struct{ http.ResponseWriter }
+
+func (w deepeningWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (w deepeningWriter) WriteHeader(status int) {
+	w.Header().Del("Content-Length")
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w deepeningWriter) Write(data []byte) (int, error) {
+	deep := strings.Repeat(`[{"a":`, 5000) + "12345678901234567891" + strings.Repeat("}]", 5000)
+	_, err := w.ResponseWriter.Write(bytes.ReplaceAll(data, []byte(`"deep"`), []byte(deep)))
+	return len(data), err
+}
+
+// testDeepValue reads, lists and watches a value of 10,000 levels.
+func testDeepValue(t *testing.T, d *driver) {
+	store := storetest.Start(t, 1, 1)
+	must(t, store.Client().Put(t.Context(), "k", "deep"))
+	proxy := newFaultProxy(t, store.Nodes[0])
+	proxy.set(func(_ int64, w http.ResponseWriter, r *http.Request) { proxyTo(store.Nodes[0], deepeningWriter{w}, r) })
+	c := d.openPinned("a", 20, proxy.url)
+	c.do("watch", "k").succeeds()
+	c.do("listed tags", "k").succeeds()
+	if len(proxy.attempts()) < 3 {
+		t.Errorf("the proxy has seen only %v", proxy.attempts())
+	}
+}
+
 func testExpiringCountersAndSets(t *testing.T, d *driver) {
 	store := storetest.Start(t, 1, 1)
 	c := d.open("a", object{}, store.Addresses()...)

@@ -32,6 +32,8 @@ var documented = []string{
 // accepted lists the incompatible changes since the last release, with their reasons. Each needs an upgrade step in the
 // changelog.
 var accepted = map[string]string{
+	"./httpnode.Config.Warnings: removed":                "a mistake in the settings is an error",
+	"./httpnode.DowngradeReport: removed":                "a node with a missing protection does not start",
 	"./netsim/lab/command.Program.TableAliases: removed": "it served only former names of tables",
 	"./httpnode/backup.Header.Expiring: removed":         "every backup can hold expiring keys",
 	"./client.Config.OnFallback: removed":                "a call no longer falls back",

@@ -197,5 +197,5 @@ for await (const line of createInterface({ input: process.stdin })) {
       return { error: error.code, text: error.message, result: shown(error.current) ?? null };
     },
   );
-  console.log(JSON.stringify(answer));
+  console.log(JSON.stringify(answer, (_, part) => (typeof part === "bigint" ? String(part) : part)));
 }
