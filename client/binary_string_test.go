@@ -76,6 +76,7 @@ func TestNestedBinaryStrings(t *testing.T) {
 	wantErr(t, store.Insert(ctx, "k", "\xff"), client.Invalid)
 	wantErr(t, store.Remove(ctx, "k", "\xff"), client.Invalid)
 
+	wantErr(t, store.Put(ctx, "k", map[string]json.RawMessage{"name": json.RawMessage(`"\udc80"`)}), nil)
 	const text = `{"Hash":"\udcff","Name":"\ud83d\udc80","Other":"\ufffd"}`
 	wantErr(t, store.Put(ctx, "k", json.RawMessage(text)), nil)
 	wantErr(t, errOf(store.Get(ctx, "k", new(user))), client.Invalid)

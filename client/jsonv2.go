@@ -3,6 +3,7 @@
 package client
 
 import (
+	"bytes"
 	"encoding"
 	"encoding/json"
 	"encoding/json/jsontext"
@@ -18,8 +19,13 @@ func marshalUnescaped(value any) ([]byte, error) {
 // marshalValidUTF8 is like json.Marshal, or without escape like marshalUnescaped, but fails if a string in value is not
 // valid UTF-8.
 func marshalValidUTF8(value any, escape bool) ([]byte, error) {
-	return jsonv2.Marshal(value, json.DefaultOptionsV1(), jsontext.AllowInvalidUTF8(false),
-		jsontext.EscapeForHTML(escape), jsontext.EscapeForJS(escape))
+	options := jsonv2.JoinOptions(json.DefaultOptionsV1(), jsontext.EscapeForHTML(escape), jsontext.EscapeForJS(escape))
+	text, err := jsonv2.Marshal(value, options)
+	// The strict option also rejects the lone surrogates in a json.RawMessage, although they are preserved.
+	if err != nil || !bytes.Contains(text, []byte("\ufffd")) && !bytes.Contains(text, []byte(`\ufffd`)) {
+		return text, err
+	}
+	return jsonv2.Marshal(value, options, jsontext.AllowInvalidUTF8(false))
 }
 
 // encodesItselfInV2 reports whether json.Marshal calls a method of value that it ignores without encoding/json/v2.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -78,9 +77,6 @@ func newAcquisition(key string, holder any, ttl time.Duration, parts []Part) *wr
 	take.Holder = take.encodeOrRecordError(marshalLossless, holder)
 	w := newWrite(append([]Part{take}, parts...))
 	w.rejectCallerIdempotencyKey("acquiring a lease")
-	if ttl <= 0 {
-		w.markInvalid(key, fmt.Sprintf("the ttl of a lease must be positive, got %v", ttl))
-	}
 	return w
 }
 

@@ -46,7 +46,7 @@ func KeepTTL() Option { return Option{applyKey: func(c *keyChange) { c.KeepTTL =
 
 func ttlOption(after time.Duration, refresh bool) Option {
 	if after <= 0 {
-		reason := fmt.Sprintf("the time to live must be positive, got %v; omit it for a key that does not expire", after)
+		reason := fmt.Sprintf("the time to live must be positive, got %v", after)
 		return Option{applyKey: func(c *keyChange) { c.err = &Error{Code: Invalid, Key: c.key, Reason: reason} }}
 	}
 	seconds := json.Number(strconv.FormatInt(int64((after-1)/time.Second+1), 10))

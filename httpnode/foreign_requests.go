@@ -28,7 +28,8 @@ func (n *Node) rejectForeignRequests(next http.Handler) http.Handler {
 	hosts := listedHosts(&n.config)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		isOpen := n.needsNoCredentials(r)
-		checksHost := r.TLS == nil && (isOpen || len(n.config.AllowedHosts) > 0) // TLS already prevents DNS rebinding
+		isAnonymous := n.guard.AllowsAnonymousClients() && len(r.Header["Authorization"]) == 0
+		checksHost := r.TLS == nil && (isOpen || isAnonymous || len(n.config.AllowedHosts) > 0) // TLS already prevents DNS rebinding
 		var reason string
 		switch {
 		case isOpen && !n.isFromServedNetwork(r) && !slices.Contains(n.config.Doors.OpenPaths, r.URL.Path):

@@ -86,6 +86,8 @@ func TestAllowedHosts(t *testing.T) {
 	secured := Security{ClientsFile: emptyClientsFile(t)}
 	check(Config{Doors: secured}, http.StatusOK, foreign...)
 	check(Config{Doors: secured, AllowedHosts: list}, http.StatusForbidden, foreign...)
+	public := Security{ClientsFile: writeTestFile(t, t.TempDir(), "clients", []byte("anybody - read\n"))}
+	check(Config{Doors: public}, http.StatusForbidden, foreign...)
 
 	h := realNode(t, Config{AllowedHosts: list}).Handler()
 	if w := do(h, http.MethodGet, "https://other.test"+healthPath, ""); w.Code != http.StatusOK {

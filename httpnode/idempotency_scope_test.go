@@ -45,7 +45,7 @@ func TestRetryAcrossChangeOfAuthentication(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			h := realNode(t, Config{Log: log, Doors: security}).Handler()
+			h := realNode(t, Config{Log: log, Doors: security, SecurityDowngrade: DowngradeAllow}).Handler()
 			add := func(secret string, id int, replayed bool) {
 				t.Helper()
 				w := do(h, http.MethodPost, keyX, `{"add":1}`, idempotencyKeyHeader, fmt.Sprint(id), "Authorization", "Bearer "+secret)

@@ -10,13 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/sequitur-kv/sequitur/core"
-	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/httpnode/backup"
 )
 
@@ -130,29 +127,13 @@ func (o *backupOptions) backUpCluster(cmd *cobra.Command, env environment, nodes
 		request.nodes = nodes
 		request.reached = true // by parseBackupArgs
 	}
-	// The few writes of a second cluster must not displace a backup of the real one, or pass for a scheduled backup.
-	isNewFile := file != stdioName && o.keep == 0 && !o.overwrite
-	request.fromDisk = isNewFile && !o.cluster && holdsSecondCluster(ctx, nc, address)
 	saved, err := o.save(ctx, env, request.writeBackup, file)
-	if saved != nil && request.fromDisk {
-		fmt.Fprintf(env.stderr, "this is the second cluster that %s has formed by mistake, so it has none of the real cluster's keys\n", address)
-	} else if saved != nil && file != stdioName { // the reader of a pipe may yet fail to store it
+	if saved != nil && file != stdioName { // the reader of a pipe may yet fail to store it
 		if err := reportBackup(ctx, request.web, request.nodes, saved.Header); err != nil {
 			fmt.Fprintf(env.stderr, "warning: the backup is saved, but kvnode status may not show it: %s\n", userFacingErrorText(err))
 		}
 	}
 	return err
-}
-
-// holdsSecondCluster reports whether the node at address has the only shard of a cluster that it has given up. Such a
-// cluster serves no snapshots, but no longer changes, so the node's disk is its backup.
-func holdsSecondCluster(ctx context.Context, nc *nodeClient, address string) bool {
-	status, err := fetchNodeStatus(ctx, nc, address)
-	if err != nil { // the request for a snapshot reports the reason
-		return false
-	}
-	isSecond := slices.ContainsFunc(status.Problems, func(p httpnode.ProblemStatus) bool { return p.Kind == core.ProblemSecondCluster })
-	return isSecond && status.Shards == 1 && status.Shard != ""
 }
 
 // backUpDirectories runs kvnode backup --data-dir.

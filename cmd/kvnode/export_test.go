@@ -161,7 +161,8 @@ func testExpiringLines(t *testing.T, c *cluster) {
 	if code != exitOK || !strings.Contains(stdout, ": 1 line had expired, so its key was deleted\n") || !strings.Contains(stdout, ": 3 lines imported\n") {
 		t.Errorf("%d %s %s", code, stdout, stderr)
 	}
-	c.until(t, 0, "/key-value-store-keys?prefix=late", func(a api.Response) bool { // wait for replication
+	command(t, exitOK, "import", c.url(0), file(t, "late", text), "--from-line", "8") // line 7 has not written late-5
+	c.until(t, 0, "/key-value-store-keys?prefix=late", func(a api.Response) bool {    // wait for replication
 		return reflect.DeepEqual(a.Members["keys"], []any{"late-2", "late-4", "late-5"})
 	})
 	_, stdout, _ = execute(context.Background(), nil, "export", c.url(0), "--prefix", "late")

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -153,8 +154,8 @@ type importer struct {
 	zone           *time.Location // of times without one; nil rejects them
 
 	seed     maphash.Seed
-	sessions [importWorkers]context.Context // the session of each worker, so that the last line for a key wins
-	written  [importWorkers]map[uint64]bool // the hashes of the keys that each worker has written
+	sessions [importWorkers]context.Context  // the session of each worker, so that the last line for a key wins
+	written  [importWorkers]map[uint64]int64 // when the keys that each worker has written expire, in Unix seconds, by their hashes
 
 	isBackup bool // the input is a backup instead of JSON
 	objects  jsonObjectSplitter
@@ -189,7 +190,7 @@ func (imp *importer) run(ctx context.Context, file io.Reader) error {
 	defer stopWriting(nil)
 	for worker := range imp.sessions {
 		imp.sessions[worker] = client.WithSession(writing)
-		imp.written[worker] = map[uint64]bool{}
+		imp.written[worker] = map[uint64]int64{}
 	}
 	imp.effects = map[importEffect]uint64{}
 	imp.seed = maphash.MakeSeed()
@@ -320,8 +321,8 @@ func (imp *importer) assignToWorker(item inputItem) {
 	read, err := httpnode.ReadEntryInZone(item.text, imp.zone)
 	hash := maphash.String(imp.seed, read.Key)
 	worker := hash % importWorkers
-	if line < imp.fromLine {
-		imp.written[worker][hash] = true
+	if line < imp.fromLine && err == nil { // an earlier run has written it, unless it had expired
+		imp.written[worker][hash] = expiryOf(&read)
 	}
 	unixTime, isUnixTime := unixTimeIn(read.TTL)
 	switch {
@@ -339,6 +340,14 @@ func (imp *importer) assignToWorker(item inputItem) {
 	default:
 		imp.batches[worker] = append(imp.batches[worker], importEntry{Entry: read, line: line, hash: hash})
 	}
+}
+
+// expiryOf returns the expiry time of e in Unix seconds, or the largest integer if it has none.
+func expiryOf(e *httpnode.Entry) int64 {
+	if e.Expires.IsZero() {
+		return math.MaxInt64
+	}
+	return e.Expires.Unix()
 }
 
 // skipInvalidItem reports an item that is not a valid entry, and whether it may contain other entries.
@@ -390,14 +399,14 @@ func (imp *importer) sendBatch(ctx context.Context, cancel context.CancelCauseFu
 			for _, e := range imp.batches[worker] {
 				var effect importEffect
 				var err error
-				e.isRepeated = imp.written[worker][e.hash]
+				e.isRepeated = imp.written[worker][e.hash] > imp.writer.clock.now().Unix()
 				imp.window.run(len(e.Value), func() { effect, err = imp.writer.write(imp.sessions[worker], e, imp.mode) })
 				if err != nil && !errors.As(err, new(invalidRequestError)) {
 					cancel(err) // only the first error is kept as the cause
 					return
 				}
 				if effect == effectCreate || effect == effectOverwrite {
-					imp.written[worker][e.hash] = true
+					imp.written[worker][e.hash] = expiryOf(&e.Entry)
 				}
 				counting.Lock()
 				if err != nil {

@@ -55,7 +55,10 @@ func (w *importClient) apply(ctx context.Context, e *importEntry, mode importMod
 	case mode.skipExisting:
 		return w.create(ctx, &e.Entry)
 	}
-	_, err := w.store.PutEntry(ctx, client.Entry{Key: e.Key, Value: e.Value, Expires: e.Expires}, optionIf(e.TTL > 0, client.TTL(e.TTL)))
+	stored, err := w.store.PutEntry(ctx, client.Entry{Key: e.Key, Value: e.Value, Expires: e.Expires}, optionIf(e.TTL > 0, client.TTL(e.TTL)))
+	if !stored { // it has expired just now
+		return effectDelete, err
+	}
 	return effectOverwrite, err
 }
 

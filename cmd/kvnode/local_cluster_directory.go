@@ -6,37 +6,37 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 )
 
+// localFlagsName is the file in which a localDirectory keeps its flags. It is hidden, so that DIR/* lists only nodes.
+const localFlagsName = ".flags"
+
 // localDirectory is the parent of the data directories of a local cluster. It remembers the flags that formed the
-// cluster, because nodes with data would ignore another shard count, and another number of nodes would not resize it.
+// cluster, because nodes with data would ignore another shard count, and nodes on other ports would start empty.
 type localDirectory struct {
-	root      string
-	firstNode string // the data directory of the first node
-	flagsFile string
-	flags     string // of this start
+	root  string
+	nodes []string // the data directories of this start
+	flags string   // of this start
 }
 
 func newLocalDirectory(storage storageOptions, addresses []string, shards int) localDirectory {
-	d := localDirectory{
-		root:      storage.dir,
-		firstNode: storage.forNode(addresses[0]).dir,
-		flags:     fmt.Sprint("--local ", len(addresses)),
-	}
-	d.flagsFile = d.firstNode + ".flags"
+	_, port, _ := strings.Cut(addresses[0], ":")
+	d := localDirectory{root: storage.dir, flags: fmt.Sprint("--local ", len(addresses), " --port ", port)}
 	if shards > 1 {
 		d.flags += fmt.Sprint(" --shard-count ", shards)
+	}
+	for _, address := range addresses {
+		d.nodes = append(d.nodes, storage.forNode(address).dir)
 	}
 	return d
 }
 
-// check returns an error if the directory holds another cluster, or the data of a single node, such as a restored backup.
+// check returns an error if the directory holds another cluster, or data that no node would open, such as a backup that
+// was restored for another port.
 func (d localDirectory) check() error {
-	_, markerErr := os.Stat(filepath.Join(d.root, "SEQUITUR"))
-	if _, err := os.Stat(d.firstNode); markerErr == nil && err != nil {
-		return usagef("%s holds the data of one node, but --local uses a subdirectory for each; move its contents to %s", d.root, d.firstNode)
-	}
-	earlier, err := os.ReadFile(d.flagsFile)
+	earlier, err := os.ReadFile(filepath.Join(d.root, localFlagsName))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return usageError{err}
 	}
@@ -44,13 +44,28 @@ func (d localDirectory) check() error {
 		const format = "%s holds the cluster of kvnode %s, not of %s; for a new cluster, delete it, or pass --data-dir DIR or --in-memory"
 		return usagef(format, d.root, earlier, d.flags)
 	}
+	if slices.ContainsFunc(d.nodes, pathExists) {
+		return nil
+	}
+	if pathExists(filepath.Join(d.root, "SEQUITUR")) {
+		return usagef("%s holds the data of one node, but --local uses a subdirectory for each; move its contents to %s", d.root, d.nodes[0])
+	}
+	if others, _ := fs.Glob(os.DirFS(d.root), "127.0.0.1-*"); len(others) > 0 {
+		return usagef("%s holds the node %s, which %s does not start; pass its --port, or another --data-dir", d.root, others[0], d.flags)
+	}
 	return nil
 }
 
 // rememberFlags stores the flags of a cluster that has formed, unless an earlier start has done so.
 func (d localDirectory) rememberFlags() error {
-	if earlier, _ := os.ReadFile(d.flagsFile); string(earlier) == d.flags { // a full disk must not prevent a restart
+	path := filepath.Join(d.root, localFlagsName)
+	if earlier, _ := os.ReadFile(path); string(earlier) == d.flags { // a full disk must not prevent a restart
 		return nil
 	}
-	return os.WriteFile(d.flagsFile, []byte(d.flags), 0o600)
+	return os.WriteFile(path, []byte(d.flags), 0o600)
+}
+
+func pathExists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }

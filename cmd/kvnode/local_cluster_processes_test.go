@@ -98,7 +98,7 @@ func TestLocalKeepsData(t *testing.T) {
 	local := func(args ...string) *nodeproc.Process {
 		return startBy(t, func(command *exec.Cmd) error {
 			command.Dir = dir
-			command.Args = append(append(command.Args, args...), "--port", ports.Of(addresses[0]))
+			command.Args = append(append(command.Args, "--port", ports.Of(addresses[0])), args...)
 			out, err := command.StdoutPipe()
 			banner = bufio.NewReader(out)
 			return errors.Join(err, command.Start())
@@ -123,9 +123,14 @@ func TestLocalKeepsData(t *testing.T) {
 	if err := store.Stop(syscall.SIGINT); err != nil {
 		t.Fatal(err, store.Log())
 	}
-	for _, other := range []string{"--local 1", "--local 3 --shard-count 3 --shard-replicas 1"} {
-		wantExit(t, local(strings.Fields(other)...), exitUsage, "holds the cluster of kvnode --local 3,")
+	for _, other := range []string{"--local 1", "--local 3 --shard-count 3 --shard-replicas 1", "--local 3 --port 1"} {
+		wantExit(t, local(strings.Fields(other)...), exitUsage, "holds the cluster of kvnode --local 3 --port")
 	}
+	wantExit(t, local("--local", "3", "--certs-dir", "misspelled"), exitUsage, "misspelled")
+	if err := os.Remove(filepath.Join(dir, dataRoot, localFlagsName)); err != nil { // as after a restore
+		t.Fatal(err)
+	}
+	wantExit(t, local("--local", "3", "--port", "1"), exitUsage, "holds the node 127.0.0.1-")
 	store = local("--local", "3")
 	c.until(t, 2, keysPath+"greeting", isOK)
 	terminate(t, store)

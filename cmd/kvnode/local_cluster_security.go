@@ -1,19 +1,28 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/sequitur-kv/sequitur/httpnode"
 	"github.com/sequitur-kv/sequitur/internal/base/words"
 )
 
 // ensureSecurityDir generates the security directory (--certs-dir) for a local cluster if the directory is missing or
-// empty.
+// empty. It does so only for a new cluster, since new secrets would lock out the clients of an existing one.
 func (s settingSource) ensureSecurityDir() error {
 	dir, _ := s.lookup(certsDir)
 	if dir == "" {
+		return nil
+	}
+	o := new(nodeOptions)
+	if err := cmp.Or(s.parseIntoFields(selectSettings(o.settings(), dataDir, inMemory)), s.resolveDataDir(o, "")); err != nil {
+		return err
+	}
+	if o.storage.dir != "" && pathExists(filepath.Join(o.storage.dir, localFlagsName)) {
 		return nil
 	}
 	files, err := os.ReadDir(dir)

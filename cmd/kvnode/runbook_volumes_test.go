@@ -154,8 +154,10 @@ func drillSecondCluster(t *testing.T, d *drill) {
 	if id := d.request(t, 0, "GET", "/sequitur/nodes", "").Members["cluster"]; id != "" {
 		t.Errorf("the node offers clients the cluster %v", id)
 	}
-	d.run(t, exitOK, "1 key and", "this is the second cluster")
-	d.commands[0] = strings.Replace(d.commands[0], "ID", d.advisedValue(t, 0, "EXPECT_CLUSTER"), 1)
+	id := d.advisedValue(t, 0, "EXPECT_CLUSTER")
+	d.stop(0)
+	d.run(t, exitOK, "stray.backup: 1 value of cluster")
+	d.commands[0] = strings.Replace(d.commands[0], "ID", id, 1)
 	d.remount(t, 0)
 	d.restart(t, 0)
 	d.until(t, 0, keysPath+"old?quorum=true", isOK)

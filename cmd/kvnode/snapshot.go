@@ -30,7 +30,6 @@ type snapshotRequest struct {
 	prefix      string
 	ifStale     string // advice with which to reject a snapshot that may lack acknowledged writes; "" accepts it
 	withRecords bool   // request the idempotency records too
-	fromDisk    bool   // request the keys on the node's disk instead
 	reached     bool   // a node has responded, so a failure may be temporary
 }
 
@@ -75,9 +74,6 @@ func (r *snapshotRequest) downloadOnce(ctx context.Context, node string, sink en
 	defer idle.Stop()
 	start := time.Now()
 	path := "/sequitur/snapshot?prefix=" + url.QueryEscape(r.prefix)
-	if r.fromDisk {
-		path = "/sequitur/backup"
-	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, node+path, nil)
 	if err != nil {
 		return invalidRequestError{err}

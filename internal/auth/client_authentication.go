@@ -31,6 +31,15 @@ func (g *Guard) AllowsPlaintext(path string) bool {
 // AuthenticatesClients reports whether the node has a clients file.
 func (g *Guard) AuthenticatesClients() bool { return g != nil && g.current.Load().clients != nil }
 
+// AllowsAnonymousClients reports whether the clients file gives permissions to clients without a secret.
+func (g *Guard) AllowsAnonymousClients() bool {
+	if g == nil {
+		return false
+	}
+	clients := g.current.Load().clients
+	return clients != nil && clients.anonymous != nil
+}
+
 // Authorize authenticates the client of a request and checks that it has the permission for the keys with the given
 // prefix. The client is nil if the request needs no authentication.
 func (g *Guard) Authorize(r *http.Request, permission Permission, prefix string) (*Client, *Denial) {

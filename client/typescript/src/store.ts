@@ -160,11 +160,6 @@ export class Store {
     if (typeof (options as WriteOptions).id === "string") {
       throw new StoreError("invalid", "deletePrefix makes several writes, so it cannot have an id", prefix);
     }
-    for (const name of ["after", "end", "limit"] as const) {
-      if ((options as ListOptions)[name] === undefined) continue;
-      const reason = `deletePrefix has no option ${name}; to delete a range, list its keys and delete them with write`;
-      throw new StoreError("invalid", reason, prefix);
-    }
     checkOptions(options, OPTIONS.write, prefix);
     let count = 0;
     const list = (request: Request) => this.#call(request, options);
