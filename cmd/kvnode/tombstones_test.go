@@ -36,7 +36,11 @@ func TestTombstonesAreDropped(t *testing.T) {
 		if method == http.MethodPut {
 			body = `{"value":1,"causal-metadata":"` + token + `"}`
 		}
-		a := c.request(t, i, method, fmt.Sprint("/key-value-store/k", key, "?w=1"), body)
+		path := fmt.Sprint("/key-value-store/k", key)
+		if method != http.MethodGet {
+			path += "?w=1"
+		}
+		a := c.request(t, i, method, path, body)
 		if a.Status != status {
 			t.Fatalf("%s k%d at node %d: %v, want %d", method, key, i+1, a, status)
 		}
