@@ -57,6 +57,8 @@ func Start(t testing.TB, nodes, shards int) *Store {
 			Listener: at.Port,
 			Dialer:   at.Port,
 			Log:      &s.Nodes[at.Index].disk,
+
+			AllowedHosts: []string{"*"}, // a test may forward a request of package httptest, whose host is example.com
 		})
 	})
 	for _, member := range s.cluster.Members {
