@@ -61,7 +61,7 @@ const commands = {
       return response;
     };
     // Node has the authority from NODE_EXTRA_CA_CERTS.
-    stores[n] = new Store(nodes, { ...config, timeoutMs: timeout && timeout * 1000, fetch: noting });
+    stores[n] = new Store(nodes, { ...config, authority: undefined, timeoutMs: timeout && timeout * 1000, fetch: noting });
   },
   together: (n, ...list) => Promise.all(list.map((command) => run(n, ...command))),
   burst(n, ...list) {
