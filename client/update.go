@@ -75,7 +75,7 @@ func (s *Store) checkRetry(begin time.Time, key string) error {
 	if time.Since(begin) < s.timeout {
 		return nil
 	}
-	return &Error{Code: Unavailable, Key: key, Reason: "other clients kept changing the key until Config.Patience ended; nothing was written"}
+	return &Error{Code: Unavailable, Key: key, Reason: "other clients kept changing the key until the timeout; nothing was written"}
 }
 
 // conditionIfUnchanged returns an Option that makes a write succeed only if the key still has the given value or, if

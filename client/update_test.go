@@ -134,10 +134,7 @@ func TestConflictsEndWithPatience(t *testing.T) {
 	other := cluster.Client()
 	store := open(t, client.Config{Nodes: cluster.Addresses(), Patience: 2 * time.Second})
 	ctx := t.Context()
-	interfere := func(key string) error {
-		time.Sleep(100 * time.Millisecond)
-		return errOf(other.Add(ctx, key, 1))
-	}
+	interfere := func(key string) error { return errOf(other.Add(ctx, key, 1)) }
 	var errs [2]error
 	var wg sync.WaitGroup
 	wg.Go(func() {

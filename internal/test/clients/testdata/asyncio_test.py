@@ -53,7 +53,6 @@ class AsyncStoreTest(unittest.IsolatedAsyncioTestCase):
         self.addCleanup(store.close)
 
         async def interfere(_: object) -> list[Change]:
-            await asyncio.sleep(0.1)
             await self.store.add(key, 1)
             return [Change(key, 0)]
 

@@ -131,7 +131,6 @@ test("an unknown option is invalid, and the message names the valid ones", async
 test("conflicts end at the timeout", async () => {
   const client = new Store(node, { timeoutMs: 2000 });
   const interfere = (key, result) => async () => {
-    await new Promise((resolve) => setTimeout(resolve, 100));
     await store.add(key, 1);
     return result;
   };
